@@ -1,6 +1,7 @@
 // Tests the network commands of the web UI and the caption that describes their effect.
 
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import { Code, ConnectError } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { FaultSchema } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
@@ -158,6 +159,12 @@ describe('diagnoseRumor', () => {
     });
   });
 
+  test('diagnoseRumor highlights a lossy link only if it leads from a node with the rumor to a node without it', () => {
+    const lossy = (a: string, b: string) => ({ ...cutBetween(a, b), kind: { case: 'loss', value: 0.5 } as const });
+    const { links } = diagnose({ links: LINKS, faults: [lossy('A', 'B'), lossy('C', 'D')] });
+    expect(links).toEqual(new Set([linkKey(0, 1)]));
+  });
+
   test('diagnoseRumor names stopped nodes, and reports a rumor that no running node has', () => {
     expect(diagnose({ links: LINKS, states: { B: 'down' } }).text).toContain('Crashed or paused on the way: B.');
     expect(diagnose({ links: LINKS, states: { A: 'down' } }).text).toBe('No running node has this message.');
@@ -230,7 +237,13 @@ describe('network commands', () => {
     };
     const networks = new Proxy({}, { get: (_, name) => call(String(name)) });
     return {
-      session: { name: 'net', model, api: { networks }, statusText: signal('') } as unknown as NetworkSession,
+      session: {
+        name: 'net',
+        model,
+        api: { networks },
+        statusText: signal(''),
+        unansweredRequests: new Map(),
+      } as unknown as NetworkSession,
       calls,
     };
   }
@@ -274,10 +287,33 @@ describe('network commands', () => {
     );
   });
 
+  test('setLinkQuality repeats a request whose response was lost, and then heals only the replaced fault', async () => {
+    const model = buildModel({ links: LINKS, faults: [{ id: 'extra-1', kind: { case: 'loss', value: 0.3 } }] });
+    const { session, calls } = fakeSession(model);
+    const { addFaults, healFaults } = session.api.networks;
+    const errors = [Code.Unavailable, Code.AlreadyExists].map((code) => new ConnectError('failed', code));
+    const failing: typeof addFaults = (request) => addFaults(request).then(() => Promise.reject(errors.shift()!));
+    Object.assign(session.api, { networks: { addFaults: failing, healFaults } });
+    const apply = () => setLinkQuality(session, undefined, { loss: 0.5, delay: 5 });
+    await expect(apply()).rejects.toThrow('failed');
+    await apply();
+    expect(calls).toEqual([calls[0], calls[0], ['healFaults', { network: 'net', ids: ['extra-1'] }]]);
+  });
+
   test('setLinkQuality displays the notes about faults without effect', async () => {
     const { session } = fakeSession(buildModel({ links: LINKS }), { notes: ['the fault has no effect'] });
     await setLinkQuality(session, ['A', 'D'], { loss: 0.1, delay: 0 });
     expect(session.statusText.value).toBe('The fault has no effect.');
+  });
+
+  test.each([
+    [{ notes: ['first note', 'second note'] }, 'First note. Second note.'],
+    [{}, ''],
+  ])('a command replaces the earlier status text with the notes of the response %j', async (response, text) => {
+    const { session } = fakeSession(buildModel({ links: LINKS }), response);
+    session.statusText.value = 'An earlier error.';
+    await runNodeCommand(session, 'crash', [0]);
+    expect(session.statusText.value).toBe(text);
   });
 
   test('a command ends only after the model reflects its effect', async () => {

@@ -1,18 +1,21 @@
 // User actions that modify a network: publishing rumors, controlling nodes, changing links and injecting faults. A
 // command describes no result, because the page derives everything that it shows from the model.
 
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import { Code, ConnectError } from '@connectrpc/connect';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import {
   type AddFaultsResponse,
   type Fault,
+  type FaultSchema,
   type LinkSelection,
   NodeMemory,
   type NodeSelection,
 } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Point } from '../../testbed/scenario/mobility/geometry.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
-import { type Api } from '../api/api.js';
-import { wait } from '../ui/browser.js';
+import { type Api, isConnectionError } from '../api/api.js';
+import { randomId, wait } from '../ui/browser.js';
 import { asSentence } from '../ui/text.js';
 import { findCuts } from './connectivity.js';
 import { combineFaults, type LinkQuality, type LinkScope } from './link-quality.js';
@@ -44,11 +47,32 @@ async function runCommand(
     await wait(MODEL_POLL_INTERVAL_MS);
 }
 
-/** Publishes a rumor from a node, and then displays the newest rumor. */
-export async function publishRumor(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
-  await session.api.node({ network: session.name, node }).sendMessage({ text });
-  session.statusText.value = '';
-  session.selectRumor(undefined);
+/**
+ * Sends a request that the server recognizes by an ID in it. If the response is lost, the user sees an error although
+ * the command may have run. The next command with the same key therefore repeats that request instead of `fresh`.
+ */
+async function sendOnce<Request, Response>(
+  { unansweredRequests }: NetworkSession,
+  key: string,
+  fresh: Request,
+  send: (request: Request) => Promise<Response>,
+): Promise<Response> {
+  const request = (unansweredRequests.get(key) as Request | undefined) ?? fresh;
+  unansweredRequests.delete(key);
+  try {
+    return await send(request);
+  } catch (error) {
+    if (isConnectionError(error)) unansweredRequests.set(key, request);
+    throw error;
+  }
+}
+
+/** Publishes a greeting from a node, and then displays the newest rumor. */
+async function publishGreeting(session: NetworkSession, node: string): Promise<void> {
+  const client = session.api.node({ network: session.name, node });
+  const greeting = { text: `hello from ${node}`, requestId: randomId() };
+  await sendOnce(session, `greet ${node}`, greeting, (request) => client.sendMessage(request));
+  session.onPublished();
 }
 
 /** Handles a click on a node. Restarts a crashed node, resumes a paused node, and otherwise publishes a rumor. */
@@ -57,7 +81,7 @@ export function handleNodeClick(session: NetworkSession, node: number): Promise<
   const state = changes.states[node];
   if (state === 'down' || state === 'paused')
     return runNodeCommand(session, state === 'down' ? 'restart' : 'resume', [node]);
-  return publishRumor(session, nodes.nameOf(node));
+  return publishGreeting(session, nodes.nameOf(node));
 }
 
 /** Handles a click on a link. Heals the link if it is cut, and otherwise cuts it. */
@@ -144,12 +168,13 @@ export function addNodes(session: NetworkSession, count: number, neighbors: numb
   const nodes = Array.from({ length: count }, () => ({
     neighbors: model.nodes.namesOf(pickRandomNodes(session, neighbors)),
   }));
-  return runCommand(session, async () => {
-    const added = await api.networks.addNodes({ network, nodes });
+  let names: readonly string[] = [];
+  const add = async (request: { network: string; nodes: typeof nodes; requestId: string }): Promise<void> => {
+    names = (await api.networks.addNodes(request)).nodes.map(({ name }) => name);
     if (model.radioRange === undefined) return;
     const distance = NEW_NODE_DISTANCE * model.radioRange;
     const anchors = model.changes.states.flatMap((state, node) => (state === 'up' && model.positionOf(node)) || []);
-    for (const { name: node } of added.nodes) {
+    for (const node of names) {
       const { x, y } = anchors[Math.floor(Math.random() * anchors.length)] ?? { x: 0, y: 0 };
       const angle = 2 * Math.PI * Math.random();
       await api.networks.moveNode({
@@ -159,7 +184,12 @@ export function addNodes(session: NetworkSession, count: number, neighbors: numb
         y: y + distance * Math.sin(angle),
       });
     }
-  });
+  };
+  return runCommand(
+    session,
+    () => sendOnce(session, `add ${count} ${neighbors}`, { network, nodes, requestId: randomId() }, add),
+    () => names.every((name) => model.nodes.find(name) !== undefined),
+  );
 }
 
 /** Places a node at a position at once. */
@@ -209,8 +239,45 @@ function findEditableFaults(topology: TopologySnapshot, between: LinkScope): rea
   return findFaults(topology, between).filter(({ id }) => id.startsWith(FORM_FAULT_PREFIX));
 }
 
-function generateFaultId(): string {
-  return `${FORM_FAULT_PREFIX}${crypto.getRandomValues(new Uint32Array(1)).join('')}`;
+/**
+ * Adds faults, and then heals the faults with the IDs in `replaced`.
+ *
+ * @param prefix Start of the IDs that the page gives the faults, so that the server refuses to add them twice.
+ */
+function addFaults(
+  session: NetworkSession,
+  prefix: string,
+  faults: readonly Pick<MessageInitShape<typeof FaultSchema>, 'kind' | 'selection'>[],
+  replaced: readonly string[] = [],
+): Promise<void> {
+  const { api, name: network, model } = session;
+  const named = faults.map((fault) => ({
+    ...fault,
+    id: `${prefix}${crypto.getRandomValues(new Uint32Array(1)).join('')}`,
+  }));
+  let added: string[] = [];
+  let ids: string[] = [];
+  const replace = async (request: typeof named): Promise<CommandResponse> => {
+    added = request.map(({ id }) => id);
+    ids = replaced.filter((id) => !added.includes(id));
+    const response =
+      request.length > 0 ? await api.networks.addFaults({ network, faults: request }).catch(ignoreExisting) : {};
+    if (ids.length > 0) await api.networks.healFaults({ network, ids });
+    return response;
+  };
+  const isActive = (id: string): boolean => model.changes.faults.has(id);
+  const key = JSON.stringify(faults, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
+  return runCommand(
+    session,
+    () => sendOnce(session, key, named, replace),
+    () => added.every(isActive) && !ids.some(isActive),
+  );
+}
+
+/** Treats the refusal of a repeated AddFaults request as a success. */
+function ignoreExisting(error: unknown): CommandResponse {
+  if (ConnectError.from(error).code !== Code.AlreadyExists) throw error;
+  return {};
 }
 
 /** Returns the packet loss and delay that `setLinkQuality` would replace. */
@@ -220,26 +287,15 @@ export function readLinkQuality(topology: TopologySnapshot, between: LinkScope):
 
 /** Replaces the packet loss and constant delay that the link form adds to one link or to all links. */
 export function setLinkQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
-  const { api, name: network, model } = session;
-  const ids = findEditableFaults(model.changes, between).map(({ id }) => id);
-  const faults = toFaults(quality).map((kind) => ({ id: generateFaultId(), kind, selection: toSelection(between) }));
-  const replace = async (): Promise<CommandResponse> => {
-    const response = faults.length > 0 ? await api.networks.addFaults({ network, faults }) : {};
-    if (ids.length > 0) await api.networks.healFaults({ network, ids });
-    return response;
-  };
-  const isReplaced = (): boolean => {
-    const active = model.displayedTopology.faults;
-    return faults.every(({ id }) => active.has(id)) && !ids.some((id) => active.has(id));
-  };
-  return runCommand(session, replace, isReplaced);
+  const replaced = findEditableFaults(session.model.changes, between).map(({ id }) => id);
+  const faults = toFaults(quality).map((kind) => ({ kind, selection: toSelection(between) }));
+  return addFaults(session, FORM_FAULT_PREFIX, faults, replaced);
 }
 
 /** Injects a link failure that drops all packets between two nodes. The nodes remain neighbors. */
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
   const fault = { kind: { case: 'linkFailure' as const, value: {} }, selection: toSelection([a, b]) };
-  const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
-  return runCommand(session, cut);
+  return addFaults(session, 'cut-', [fault]);
 }
 
 /** Heals the given faults, or all faults if `ids` is empty. */
@@ -299,7 +355,7 @@ export function partition(session: NetworkSession, sides: Sides): Promise<void> 
     kind: { case: 'linkFailure' as const, value: {} },
     selection: { groups: [...names, ['*']].map((group) => ({ names: group })) },
   };
-  return runCommand(session, () => session.api.networks.addFaults({ network: session.name, faults: [fault] }));
+  return addFaults(session, 'partition-', [fault]);
 }
 
 function presentNodes(states: TopologySnapshot['states']): number[] {

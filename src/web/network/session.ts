@@ -10,6 +10,7 @@ import { type Diagnosis, diagnoseRumor, type Highlights } from './missing-rumor.
 import { NetworkModel } from './model/network-model.js';
 import { NetworkWatcher } from './model/network-watcher.js';
 import type { TrackedRumor } from './model/rumors.js';
+import { NetworkOutbox } from './network-outbox.js';
 
 /** Whether the side panels and the timeline are displayed. Persisted in local storage. */
 export const areSidePanelsOpen = storedSignal('peerster.tools', (stored) => stored === true);
@@ -34,6 +35,9 @@ export class NetworkSession {
   readonly textComparison = signal<RumorTextComparison | undefined>(undefined);
   /** Whether the initial data has loaded. Stays true after a disconnect so that the view keeps the last known state. */
   readonly isLoaded = signal(false);
+  /** The requests whose responses were lost, by the user's command. See `sendOnce` in commands.ts. */
+  readonly unansweredRequests = new Map<string, unknown>();
+  private openedOutbox: NetworkOutbox | undefined;
   private readonly stop = new AbortController();
   private readonly rumor = computed(() => this.findRumor());
   private readonly isExplaining = signal(false);
@@ -56,12 +60,21 @@ export class NetworkSession {
     let wasDisconnected = false;
     this.watcher.state.subscribe(({ kind }) => {
       // A result or an error from before a disconnect may no longer be true.
-      if (kind === 'live' && wasDisconnected) this.statusText.value = '';
+      if (kind === 'live' && wasDisconnected) {
+        this.statusText.value = '';
+        this.unansweredRequests.clear();
+      }
       wasDisconnected = kind !== 'live' && this.isLoaded.value;
       this.isLoaded.value ||= kind === 'live';
     });
     this.isLoaded.subscribe((isLoaded) => void (isLoaded && startsClock && this.startClock()));
     void this.watcher.run();
+  }
+
+  /** The typed messages that have not been published yet. Available once `isLoaded` is true. */
+  get outbox(): NetworkOutbox {
+    const network = this.model.info.peek() as Network;
+    return (this.openedOutbox ??= new NetworkOutbox(this.api, network, () => this.onPublished(), this.stop.signal));
   }
 
   /** The rumor whose spread is displayed: the selected rumor, or else the newest rumor at the displayed time. */
@@ -90,6 +103,12 @@ export class NetworkSession {
     this.isExplaining.value = false;
     this.selection.rumor.value = key;
     this.model.rumors.pinnedKey = key;
+  }
+
+  /** Displays the newest rumor after the user has published a rumor. */
+  onPublished(): void {
+    this.statusText.value = '';
+    this.selectRumor(undefined);
   }
 
   close(): void {

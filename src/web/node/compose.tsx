@@ -4,10 +4,11 @@ import { Check, CheckCheck, Clock, SendHorizontal } from 'lucide-preact';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { Badge } from '../ui/components.js';
+import type { DeliveryState } from '../ui/outbox.js';
 import { asSentence } from '../ui/text.js';
 import type { Conversation } from './messages.js';
 import type { NodeSession } from './node-session.js';
-import type { DeliveryState, OutgoingMessage } from './outbox.js';
+import type { OutgoingMessage } from './tracking-outbox.js';
 
 /** The form shows a byte counter when fewer than this many bytes remain before the message size limit. */
 const COUNTER_THRESHOLD_BYTES = 500;

@@ -1,5 +1,5 @@
 // The chat interface of the node view: the selected conversation with its filters and its history. The underlying state
-// is in messages.ts and outbox.ts.
+// is in messages.ts and tracking-outbox.ts.
 
 import { useSignal } from '@preact/signals';
 import { MessagesSquare, Tag } from 'lucide-preact';
@@ -14,12 +14,13 @@ import { isPageVisible } from '../route.js';
 import { Badge, Callout, EmptyState } from '../ui/components.js';
 import { CommandError, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
+import type { DeliveryState } from '../ui/outbox.js';
 import { formatMessageId, formatTimestamp } from '../ui/text.js';
 import { DeliveryBadge, MessageForm, OutgoingRow } from './compose.js';
 import { ConversationList } from './conversation-list.js';
 import type { Conversation, Inbox } from './messages.js';
 import type { NodeSession, PanelProps } from './node-session.js';
-import { type DeliveryState, isEntryOf, offsetOf } from './outbox.js';
+import { isEntryOf, offsetOf } from './tracking-outbox.js';
 
 /** Displays a node's conversation list and the selected conversation with its compose form. */
 export function MessagesPanel({ session, status }: PanelProps) {

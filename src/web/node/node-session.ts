@@ -15,8 +15,8 @@ import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, type FileSearch, Uploads } from './files.js';
 import { Inbox, MessageWatcher } from './messages.js';
-import { Outbox } from './outbox.js';
 import { type NodeStatus, readStatus, runOf } from './status.js';
+import { TrackingOutbox } from './tracking-outbox.js';
 
 /** The properties of a panel in the node view. */
 export interface PanelProps {
@@ -33,7 +33,7 @@ const STATUS_TIMEOUT_MS = 30_000;
 export class NodeSession {
   readonly client: Client<typeof NodeService>;
   readonly inbox: Inbox;
-  readonly outbox: Outbox;
+  readonly outbox: TrackingOutbox;
   readonly watcher: MessageWatcher;
   readonly downloads: Downloads;
   /** The upload queue. Undefined if the backend does not support file transfers. */
@@ -74,7 +74,7 @@ export class NodeSession {
     const inbox = (this.inbox = new Inbox(key));
     const readLog = (destination: string): readonly NodeMessage[] =>
       inbox.conversationWith(destination || undefined).messages;
-    this.outbox = new Outbox(this.client, `peerster.outbox:${key}`, readLog, this.stop.signal);
+    this.outbox = new TrackingOutbox(this.client, `peerster.outbox:${key}`, readLog, this.stop.signal);
     const reader: Pick<Inbox, 'open' | 'onNew'> = {
       open: (client, stop) => inbox.open(client, stop),
       onNew: (messages) => {

@@ -126,3 +126,8 @@ export class ChangeSignal {
 export function wait(ms: number): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, ms));
 }
+
+/** Generates a request ID. `crypto.randomUUID` is missing on pages that are served without TLS. */
+export function randomId(): string {
+  return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('-');
+}

@@ -1,0 +1,172 @@
+// The outbox of a node's page, which follows each message that the node has accepted until its delivery.
+//
+//   sending ──▶ sent                          (a rumor, or a private message that cannot be acknowledged)
+//      └──────▶ awaiting ──▶ acknowledged     (any other private message)
+//                   └──────▶ unconfirmed
+
+import { Code, ConnectError, createContextValues } from '@connectrpc/connect';
+import { decodeIncarnationHash, decodePosition } from '../../api/messages/resume-token.js';
+import { LIMITS } from '../../core/protocol/limits.js';
+import type { Node, NodeMessage } from '../../gen/web/peerster/v1/node_pb.js';
+import { isConnectionError } from '../api/api.js';
+import { IS_QUERY } from '../calls/calls.js';
+import {
+  type DeliveryState,
+  isAccepted,
+  Outbox,
+  type OutboxMessage,
+  SEND_TIMEOUT_MS,
+  type SendingClient,
+  type Submission,
+  toSendRequest,
+} from '../ui/outbox.js';
+import { runOf } from './status.js';
+
+interface LogPosition {
+  readonly resumeToken: string;
+}
+
+interface Tracking {
+  /** The position after the message in the node's log. Until the node accepts the message, the log's end at submission. */
+  readonly resumeToken: string;
+  /** The run of the node in which the message was last sent. See `runOf`. */
+  readonly run: number;
+}
+
+export type OutgoingMessage = OutboxMessage<Tracking>;
+
+/** Sends messages to one node, and compares them with the node's log and acknowledgments. */
+export class TrackingOutbox extends Outbox<Tracking> {
+  /** The latest description of the node, or undefined until `onStatus` has been called. */
+  private node: Node | undefined;
+  private isCheckingAcknowledgments = false;
+
+  /** @param readLog Returns the log entries that the page has loaded for the conversation with a destination. */
+  constructor(
+    private readonly client: SendingClient,
+    key: string,
+    private readonly readLog: (destination: string) => readonly NodeMessage[],
+    stop: AbortSignal,
+  ) {
+    super(key, stop);
+  }
+
+  /** Queues a message. `onStatus` must have been called. */
+  submit(submission: Submission): void {
+    const node = this.node as Node;
+    // The description of the node can be older than the loaded messages.
+    const newest = this.readLog(submission.destination).at(-1);
+    const { resumeToken } = newest !== undefined && countEntries(node, newest) > 0 ? newest : node;
+    this.enqueue({ ...submission, resumeToken, run: runOf(node) });
+  }
+
+  /** Adapts the outbox to a new description of the node. The first call restores the saved messages. */
+  onStatus(node: Node): void {
+    const messages = this.node === undefined ? this.restore(node) : this.list.value;
+    this.node = node;
+    const current = messages.filter((message) => !isAccepted(message) || isSameLog(message, node));
+    if (current.length !== this.list.value.length) this.set(current);
+    this.reconcile();
+    void this.checkAcknowledgments();
+  }
+
+  /**
+   * Takes an own log entry that has appeared since the submission of a message, with the same content, as proof that
+   * the node has accepted the message. Without this, a message whose response is late or lost would appear twice: in
+   * the log, and as pending or failed. If the user has typed a failed message again, the entry counts for the new copy.
+   */
+  reconcile(): void {
+    const withState = (state: DeliveryState) => this.list.value.filter((message) => message.state === state);
+    for (const message of [...withState('sending'), ...withState('failed')]) {
+      const proof = this.readLog(message.destination).find(
+        (entry) =>
+          entry.origin === this.node?.name &&
+          hasSameContent(message, entry) &&
+          isSameLog(message, entry) &&
+          countEntries(message, entry) > 0 &&
+          !this.list.value.some((other) => isEntryOf(other, entry)),
+      );
+      if (proof !== undefined) this.accept(message, proof.resumeToken);
+    }
+  }
+
+  /** Returns the saved messages. An interrupted request is repeated only if the node would recognize its ID. */
+  private restore(node: Node): readonly OutgoingMessage[] {
+    const saved = this.readSaved((message) => isRemembered(message, node));
+    // An emulated network that is created again with the same seed has the same incarnations, but shorter logs.
+    return saved.filter((message) => !isAccepted(message) || countEntries(message, node) >= 0);
+  }
+
+  protected override beginRequest({ requestId }: OutgoingMessage): SendingClient {
+    this.change(requestId, 'sending', { run: runOf(this.node as Node) });
+    return this.client;
+  }
+
+  protected override accept({ requestId, state, destination }: OutgoingMessage, resumeToken: string): void {
+    const isAwaited = destination !== '' && reportsAcknowledgments(this.node as Node);
+    this.change(requestId, state, { state: isAwaited ? 'awaiting' : 'sent', resumeToken });
+  }
+
+  /** Asks the node about the unacknowledged messages, up to the first one in each conversation that is still on its way. */
+  private async checkAcknowledgments(): Promise<void> {
+    if (this.isCheckingAcknowledgments) return;
+    this.isCheckingAcknowledgments = true;
+    const stalled = new Set<string>();
+    for (const message of this.list.value) {
+      if (message.state !== 'awaiting' || stalled.has(message.destination)) continue;
+      if (!this.readLog(message.destination).some((entry) => isEntryOf(message, entry))) continue;
+      const state = await this.readAcknowledgment(message);
+      if (state === 'awaiting') stalled.add(message.destination);
+      else this.change(message.requestId, 'awaiting', { state });
+    }
+    this.isCheckingAcknowledgments = false;
+  }
+
+  /**
+   * Repeats a request with `min_replicas`, which succeeds if the destination has acknowledged the message. The call
+   * does not wait, because a wait would hold one of the browser's few connections and advance an emulated network.
+   */
+  private async readAcknowledgment(message: OutgoingMessage): Promise<DeliveryState> {
+    const request = { ...toSendRequest(message), minReplicas: 2, retryOnly: true, timeout: {} };
+    const contextValues = createContextValues().set(IS_QUERY, true);
+    try {
+      await this.client.sendMessage(request, { timeoutMs: SEND_TIMEOUT_MS, contextValues });
+      return 'acknowledged';
+    } catch (error) {
+      const isOpen = isConnectionError(error) || ConnectError.from(error).code === Code.DeadlineExceeded;
+      return isOpen ? 'awaiting' : 'unconfirmed';
+    }
+  }
+}
+
+/** Returns the offset of a message in the node's log, or undefined if the node has not accepted the message. */
+export function offsetOf(message: OutgoingMessage): bigint | undefined {
+  return isAccepted(message) ? BigInt(decodePosition(message.resumeToken)) : undefined;
+}
+
+/** Reports whether a log entry is the given message. */
+export function isEntryOf(message: OutgoingMessage, entry: NodeMessage): boolean {
+  return hasSameContent(message, entry) && offsetOf(message) === entry.offset;
+}
+
+function hasSameContent(a: Submission, b: Submission): boolean {
+  return a.text === b.text && a.topic === b.topic && a.destination === b.destination;
+}
+
+function isSameLog(a: LogPosition, b: LogPosition): boolean {
+  return decodeIncarnationHash(a.resumeToken) === decodeIncarnationHash(b.resumeToken);
+}
+
+function countEntries(from: LogPosition, to: LogPosition): number {
+  return decodePosition(to.resumeToken) - decodePosition(from.resumeToken);
+}
+
+/** Reports whether the node still has a message's request ID, if it ever had it. Otherwise a request publishes again. */
+function isRemembered(message: OutgoingMessage, node: Node): boolean {
+  return message.run === runOf(node) && isSameLog(message, node) && countEntries(message, node) < LIMITS.requestIds;
+}
+
+/** Reports whether a node accepts `min_replicas` for a private message. */
+function reportsAcknowledgments({ course, settings }: Node): boolean {
+  return !course && settings.some(({ name, value }) => name === 'extensions' && value === 1);
+}
