@@ -123,7 +123,8 @@ describe('a course node as a neighbor', () => {
     tags: ['slow'],
   }, () => {
     const star = new Star(CourseHarness, 1, { settings: { coin: 0 } });
-    const [leaf, known] = [star.leaves[0] as NodeHarness, rumorsFromOrigins(3_000, 'x', ' with a longer name')];
+    // The Status omits about 200 origins, among which the hub finds the missing one by chance, about ten per second.
+    const [leaf, known] = [star.leaves[0] as NodeHarness, rumorsFromOrigins(2_000, 'x', ' with a longer name')];
     star.hub
       .receive(SOURCE, ...known, rumor('Zoe', 1, 'x'))
       .wait(5_000)
