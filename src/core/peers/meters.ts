@@ -121,13 +121,16 @@ export class RttEstimator {
    * Handles a retransmission. Before the first sample, the backoff doubles at most once per timeout period. After that,
    * losses do not increase the timeout. However, many consecutive timeouts without a sample indicate that the RTT has
    * changed, so the estimate is reset.
+   *
+   * Heavy loss also prevents samples for a while, so the backoff is small at first. But suppose that packets wait for
+   * seconds in the queue of a slow peer. A small backoff would fill that queue with copies, and no sample would ever come.
    */
   private increaseBackoff(now: number, max: number): void {
     this.timedOrigin = undefined;
     if (now < this.backoffUntil) return;
-    this.timeoutsWithoutSample++;
-    if (this.timeoutsWithoutSample > MAX_TIMEOUTS_WITHOUT_SAMPLE) this.smoothed = -1;
-    if (this.smoothed < 0) this.backoff = Math.min(max / 4, this.backoff * 2 + 20);
+    const hasRttChanged = ++this.timeoutsWithoutSample > MAX_TIMEOUTS_WITHOUT_SAMPLE;
+    if (hasRttChanged) this.smoothed = -1;
+    if (this.smoothed < 0) this.backoff = Math.min(hasRttChanged ? max : max / 4, this.backoff * 2 + 20);
     this.backoffUntil = now + this.timeout(20, 20);
   }
 
