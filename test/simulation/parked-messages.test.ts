@@ -49,6 +49,19 @@ describe('a private message to an absent destination', { tags: ['slow'] }, () =>
     expect(steps.filter((step) => step === 'parked' || step === 'undelivered')).toEqual(['parked']);
   });
 
+  test.each([2, 6, 10, 15, 20, 30])(
+    'arrives within 10 s after an outage of %d s, without any sign of the return',
+    (seconds) => {
+      const { network, send, received, isolate } = startStar();
+      const heal = isolate(2);
+      send('once');
+      network.run(seconds * 1_000);
+      heal();
+      network.run(10_000);
+      expect(received()).toEqual(['once']);
+    },
+  );
+
   test.each(['a new rumor', 'a private message', 'another send'])(
     'follows %s without waiting for the backoff',
     (sign) => {

@@ -351,10 +351,11 @@ export class Holder {
     // too long stays so, except in the member graph, whose routes change as soon as the members' views agree.
     const isMember = this.node.routes.memberStateOf(destination) !== undefined;
     const isStillTooLong = result === 'not-found' && held.failure === 'hop-limit' && !isMember;
-    // The remaining attempts take about half a minute. Once a few silent destinations have filled the capacity, they
-    // would hold up the messages to all others for that long.
-    const isInTheWay = result === 'not-found' && this.mayPark(held) && !fits(this.held.size, this.heldBytes, 1);
-    if (isStillTooLong || isInTheWay || !this.node.hasRoute(destination)) this.giveUp(held);
+    // The last attempt waits for half a minute, even if the destination returns, whereas a parked message follows the
+    // next sign of a return. No attempt is worth the wait once silent destinations have filled the capacity.
+    const isWorthAttempt = held.attempts < MAX_ATTEMPTS - 1 && fits(this.held.size, this.heldBytes, 1);
+    const shouldPark = result === 'not-found' && this.mayPark(held) && !isWorthAttempt;
+    if (isStillTooLong || shouldPark || !this.node.hasRoute(destination)) this.giveUp(held);
     else this.attempt(held);
   }
 

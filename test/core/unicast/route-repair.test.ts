@@ -322,13 +322,13 @@ describe('holding packets', () => {
     expect(node.wait(1).takeEvents('route-repair')).toMatchObject([{ destination: 'Bob', step: 'no-ack' }]);
   });
 
-  test('a node parks a private message after its last attempt, and then sends no more copies', () => {
+  test('a node parks a private message after its second failed discovery, and then sends no more copies', () => {
     const node = relay();
     node.run(({ services }) => services.sendPrivate('hi', 'Bob'));
-    // The later attempts find the first copy still in the care of the sender.
-    expect(node.wait(30_000).takePackets('private')).toHaveLength(1);
-    expect(node.takeEvents('route-repair').map(({ step }) => step)).not.toContain('parked');
-    expect(node.wait(10_000).takeEvents('route-repair')[0]).toMatchObject({ step: 'parked' });
+    // The second attempt finds the first copy still in the care of the sender.
+    expect(node.wait(10_000).takePackets('private')).toHaveLength(1);
+    const steps = node.takeEvents('route-repair').map(({ step }) => step);
+    expect(steps.slice(0, 5)).toEqual(['no-ack', 'not-found', 'no-ack', 'not-found', 'parked']);
     expect(node.wait(60_000).takePackets('private')).toEqual([]);
   });
 
