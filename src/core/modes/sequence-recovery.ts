@@ -212,7 +212,9 @@ export class SequenceRecovery implements IdRecovery, Timer {
   onOffer(ranges: readonly HistoryRange[], from: Peer): void {
     const { name, now, outbox } = this.parts.context;
     const own = ranges.find(({ origin }) => origin === name);
-    if (own === undefined || !this.parts.peers.isTrusted(from)) return;
+    // A peer that has discarded rumors answers this node's Status with offers, and may offer other origins first.
+    if (own === undefined) return this.onCheckpoint(from);
+    if (!this.parts.peers.isTrusted(from)) return;
     // An offer ends at the first hole. A peer that has IDs 1..3 and 8..9 offers 1..3, and this node would take 4 for
     // its next ID. A poll makes the peer state its real next ID in a Status.
     const hasHoles = own.wantedId !== undefined;

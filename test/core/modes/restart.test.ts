@@ -212,6 +212,15 @@ describe('a restarted node with extensions', () => {
     expect(queries).toMatchObject([{ packet: { history: { kind: 'query', ranges: [{ firstId: 2 }] } } }]);
   });
 
+  test('asks for its earlier rumors and keeps waiting if a peer first offers other origins', () => {
+    const ranges = [{ origin: 'Ann', firstId: 5, nextId: 9, publishedAt: undefined }];
+    const node = extendedNode().receive(a, historyPacket('offer', ranges, DEFAULT_CAPABILITIES));
+    expect(node.takePackets('history').map(({ packet }) => packet.history)).toContainEqual(
+      expect.objectContaining({ kind: 'query', ranges: [expect.objectContaining({ origin: 'Me' })] }),
+    );
+    expect(node.wait(500).node.isSettled).toBe(false);
+  });
+
   test('polls a peer whose offer may end at a hole', () => {
     const node = extendedNode().receive(a, offer(1, 4, { wantedId: 1 }));
     expect(node.takePackets('poll')).toMatchObject([{ packet: { status: { want: [want('Me', 1)] } }, to: a }]);
