@@ -312,6 +312,8 @@ export class RouteRumorTimer implements Timer {
     private readonly context: Context,
     private readonly intervalMs: number,
     private readonly issuer: Issuer,
+    /** See `Mode.routeRumorsResumeAt`. */
+    private readonly mode: { readonly routeRumorsResumeAt?: number },
   ) {}
 
   onPacketReceived(): void {
@@ -322,6 +324,14 @@ export class RouteRumorTimer implements Timer {
 
   fire(now: number): void {
     this.context.timers.arm(this, now + this.intervalMs);
-    this.issuer.issueRoute();
+    this.announce();
+  }
+
+  /** Publishes a route rumor, or moves the timer to the time at which the mode allows one. */
+  announce(): void {
+    const { now, timers } = this.context;
+    const { routeRumorsResumeAt = now } = this.mode;
+    if (now < routeRumorsResumeAt) timers.arm(this, routeRumorsResumeAt);
+    else this.issuer.issueRoute();
   }
 }

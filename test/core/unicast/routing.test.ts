@@ -206,9 +206,22 @@ describe('publishing route rumors', () => {
     const node = new CourseHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
     node.receive(a, courseVector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), routeRumor('Me', 2));
-    node.wait(500);
-    expect(node.node.isSettled).toBe(true);
-    expect(node.node.nextId('Me')).toBe(4);
+    expect(node.wait(500).node.isSettled).toBe(true);
+    expect([1_499, 1, 4_999, 1].map((ms) => node.wait(ms).node.nextId('Me'))).toEqual([3, 4, 4, 5]);
+  });
+
+  test('in the course mode, a route rumor leaves the ID of a message that a restarted peer has yet to return', () => {
+    const node = new CourseHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
+    node.receive(a, rumor('Me', 1, 'x'), courseVector('Me', 2)).wait(1_500);
+    expect(node.receive(a, rumor('Me', 2, 'y')).log).toEqual(['Me 1 x', 'Me 2 y']);
+    expect(node.takeEvents('collision')).toEqual([]);
+    expect(node.takePackets('routeRumor')).toEqual([]);
+  });
+
+  test('in the course mode, route rumors wait about 30 s at most for earlier rumors that a peer has reported', () => {
+    const node = new CourseHarness({ peers: [a, b], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
+    node.receive(a, courseVector()).receive(b, courseVector('Me', 9));
+    expect([0, 29_999, 2_001].map((ms) => node.wait(ms).node.nextId('Me'))).toEqual([2, 2, 3]);
   });
 
   test('a node in simple broadcast mode sends no route rumors', () => {
