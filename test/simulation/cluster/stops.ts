@@ -61,6 +61,16 @@ export class StopChecker {
     private readonly report: Report,
   ) {}
 
+  /**
+   * Preserves a crashed keeper's log as it was, before `Oracle.onStarted` removes the entries that a power failure has
+   * lost. Its report about them may still be on its way, as may the report of a keeper that has lost its whole log.
+   */
+  onStarting(node: number): void {
+    for (const { keepers } of this.stops.values())
+      for (const log of [...keepers])
+        if (log === this.oracle.logOf(node)) keepers.add({ ...log, entries: [...log.entries] });
+  }
+
   /** Call this method after `Oracle.onStarted`. */
   onStarted(node: number): void {
     this.startTimes.set(node, this.network.now);

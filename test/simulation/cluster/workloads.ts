@@ -19,6 +19,9 @@ import type { Traffic } from './traffic.js';
 /** Number of times that a client in the course mode repeats a private message that has failed with NO_ROUTE. */
 const MAX_COURSE_RETRIES = 3;
 
+/** Interval at which a private message that waits for room checks again, in milliseconds. */
+const ROOM_POLL_MS = 100;
+
 /** An operation of a client that has not succeeded yet. */
 interface Operation {
   readonly property: Property;
@@ -61,7 +64,7 @@ export class Workloads {
     this.isStrict = true;
   }
 
-  /** Sends one private message as SendMessage does, which first discovers a route if necessary. */
+  /** Sends one private message as SendMessage does, which first discovers a route and waits for room if necessary. */
   sendPrivateMessage(node: number, to = this.drawOther(node)): void {
     const { network, oracle } = this;
     if (to === undefined) return;
@@ -71,8 +74,11 @@ export class Workloads {
     let isDiskFull = false;
     // In the course mode, a discovery has only two network-wide floods, so packet loss or a long path can defeat it.
     let retriesLeft = this.isStrict && this.features.has('course mode') ? MAX_COURSE_RETRIES : 0;
+    let hasCausedSearch = false;
     const send = (): void => {
       if (network.state(node) !== 'up' || network.node(node) !== core) return;
+      if (!core.isDraining && !core.services.hasRoomFor(`n${to}`))
+        return void network.time.at(network.now + ROOM_POLL_MS, send);
       try {
         this.privateMessages.send(node, text, to);
       } catch (error) {
@@ -80,6 +86,10 @@ export class Workloads {
         problem = error.message;
         isDiskFull = error.code === 'DISK_FAILED';
         if (error.code === 'NO_ROUTE' && retriesLeft-- > 0) this.awaitRoute(node, to, send);
+        // A destination with too many parked messages may have returned unnoticed. The refusal starts a search (R27).
+        if (hasCausedSearch || !core.services.router.hasTooManyParked(`n${to}`)) return;
+        hasCausedSearch = true;
+        network.time.at(network.now + DEFAULT_ROUTE_TIMEOUT_MS, send);
       }
     };
     this.report.note('private messages', `n${node} sends a private message to n${to}`);
