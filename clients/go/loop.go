@@ -322,6 +322,15 @@ func (l *EventLoop) sendChanges(ctx context.Context, request *loopRequest) (*loo
 	if request.GetNext().GetWait() {
 		ctx, l.wake = context.WithCancel(ctx)
 		defer l.wake()
+		var canceled []uint32
+		for taskID, h := range l.suspended { // Closing a watch cancels its poll, also during this wait.
+			if h.pollCtx != nil && h.pollCtx.Err() != nil {
+				canceled = append(canceled, taskID)
+			} else if h.pollCtx != nil {
+				defer context.AfterFunc(h.pollCtx, l.wake)()
+			}
+		}
+		request.GetNext().CanceledCallTaskIds = canceled
 	}
 	request.ConsumedEventCount, request.NewTimers, request.CanceledTimerIds = l.consumedCount, l.newTimers, l.canceledTimers
 	l.consumedCount, l.newTimers, l.canceledTimers = 0, nil, nil

@@ -54,7 +54,8 @@ type invocation struct {
 	calls        chan *npb.HandlerCall
 	reply        chan *npb.CallResult
 	killed, done chan struct{}
-	err          error // valid after done is closed
+	err          error           // valid after done is closed
+	pollCtx      context.Context // nil unless the latest call is the poll of a watch
 }
 
 type invocationKey struct{}
@@ -315,12 +316,18 @@ func (t *tunnel) SendMsg(request any) (err error) {
 	}
 	h.callMutex.Lock()
 	defer h.callMutex.Unlock()
+	if h.pollCtx = nil; call.Watch != nil {
+		h.pollCtx = t.ctx
+	}
 	// The first iteration hands the call to the loop, and the second iteration waits for the result.
 	for calls, done := h.calls, h.done; ; calls, done = nil, nil {
 		select {
 		case calls <- call:
 			continue
 		case t.result = <-h.reply:
+			if call.Watch != nil && t.ctx.Err() != nil {
+				return contextError(t.ctx)
+			}
 			return nil
 		case <-done:
 		case <-h.killed:

@@ -72,6 +72,18 @@ type interpreter struct {
 	timers    map[string]*peerster.Timer
 	instances *peerster.Instances[any]
 	trace     []string
+
+	readWatch  func() error
+	closeWatch func()
+}
+
+// useWatch makes a new watch the target of the commands readWatch and closeWatch.
+func useWatch[T any](in *interpreter, next func() (T, error), closeWatch func()) {
+	in.closeWatch = closeWatch
+	in.readWatch = func() error {
+		_, err := next()
+		return err
+	}
 }
 
 // clock is an EventLoop or an Application.
@@ -175,6 +187,30 @@ func (in *interpreter) act(ctx context.Context, words [5]string, app *peerster.A
 		for _, readErr := range in.network.Node(argument).Messages(ctx, nil) {
 			err = readErr
 		}
+	case "watch":
+		open := in.network.Node(argument).Watch
+		if argument == "*" {
+			open = in.network.Watch
+		}
+		watch, err := open(ctx)
+		if err != nil {
+			return err
+		}
+		useWatch(in, watch.Next, watch.Close)
+	case "watchMembers":
+		watch, err := in.network.Node(argument).WatchMembers(ctx)
+		if err != nil {
+			return err
+		}
+		useWatch(in, watch.Next, watch.Close)
+	case "readWatch":
+		if err = in.readWatch(); errors.Is(err, context.Canceled) {
+			log("closed")
+			return nil
+		}
+		log("item")
+	case "closeWatch":
+		in.closeWatch()
 	case "replicate":
 		if _, err := app.Node().Send(ctx, argument, peerster.WithMinReplicas(2), peerster.WithTimeout(milliseconds(words[2]))); err != nil {
 			log(peerster.ReasonOf(err))
@@ -202,6 +238,8 @@ func (in *interpreter) act(ctx context.Context, words [5]string, app *peerster.A
 		}
 	case "delayBetween":
 		_, err = in.network.AddFaults(ctx, peerster.Delay(milliseconds(words[3]), peerster.Between(argument, words[2])))
+	case "setSpeed":
+		err = in.network.SetSpeed(ctx, number(argument))
 	case "advance":
 		_, err = in.network.Advance(ctx, milliseconds(argument))
 	case "advanceByRpc":

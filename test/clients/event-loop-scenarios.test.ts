@@ -11,6 +11,7 @@ import {
   type NetworkOptions,
   type PeersterError,
   type Timer,
+  type Watch,
 } from '../../clients/typescript/src/index.js';
 import { toCreateRequest } from '../../clients/typescript/src/network-options.js';
 import { connectInProcess } from '../../src/testbed/server/in-process-connection.js';
@@ -35,6 +36,7 @@ class Interpreter {
   readonly trace: string[] = [];
   private readonly timers = new Map<string, Timer>();
   private instances: ReadonlyMap<string, unknown> = new Map();
+  private watch!: Watch<unknown>;
 
   constructor(
     private readonly network: Network,
@@ -85,6 +87,10 @@ class Interpreter {
       bestEffort: (destination, text) => app?.node.send(text, { destination, bestEffort: true }),
       sendFrom: (node, text, topic) => network.node(node).send(text, { topic }),
       readFrom: (node) => network.node(node).messages().next(),
+      watch: async (node) => (this.watch = await (node === '*' ? network : network.node(node)).watch()),
+      watchMembers: async (node) => (this.watch = await network.node(node).watchMembers()),
+      readWatch: async () => log((await this.watch.next()).done ? 'closed' : 'item'),
+      closeWatch: () => this.watch.return(),
       replicate: (text, ms) =>
         app?.node.send(text, { minReplicas: 2, timeout: Number(ms) }).catch(({ reason }: PeersterError) => log(reason)),
       addNode: (node) => network.addNode(node, ['n1']),
@@ -94,6 +100,7 @@ class Interpreter {
           ({ reason }: PeersterError) => log(reason),
         ),
       delayBetween: (a, b, ms) => network.addFaults(faults.delay(Number(ms), { between: [a, b] })),
+      setSpeed: (speed) => network.setSpeed(Number(speed)),
       advance: (ms) => network.advance(Number(ms)),
       advanceByRpc: (ms) => network.rpc.advance({ network: network.name, duration: toDuration(Number(ms)) }),
       fail: () => Promise.reject(new Error('deliberate failure')),

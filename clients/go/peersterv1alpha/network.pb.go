@@ -6632,8 +6632,11 @@ type NextEvents struct {
 	HasCondition bool `protobuf:"varint,3,opt,name=has_condition,json=hasCondition,proto3" json:"has_condition,omitempty"`
 	// Optional. True if the latest evaluation of the condition has read the clock.
 	ConditionReadClock bool `protobuf:"varint,4,opt,name=condition_read_clock,json=conditionReadClock,proto3" json:"condition_read_clock,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Optional. The suspended tasks whose call the client has canceled, for example because the call polls for a watch that
+	// is now closed. Each call ends with CANCELLED before the network runs. A call that has already ended keeps its result.
+	CanceledCallTaskIds []uint32 `protobuf:"varint,5,rep,packed,name=canceled_call_task_ids,json=canceledCallTaskIds,proto3" json:"canceled_call_task_ids,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *NextEvents) Reset() {
@@ -6692,6 +6695,13 @@ func (x *NextEvents) GetConditionReadClock() bool {
 		return x.ConditionReadClock
 	}
 	return false
+}
+
+func (x *NextEvents) GetCanceledCallTaskIds() []uint32 {
+	if x != nil {
+		return x.CanceledCallTaskIds
+	}
+	return nil
 }
 
 // A timer of an event loop.
@@ -12379,13 +12389,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x11StartApplications\x12\x1d\n" +
 	"\n" +
 	"factory_id\x18\x01 \x01(\rR\tfactoryId\x125\n" +
-	"\x05nodes\x18\x02 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\"\xae\x01\n" +
+	"\x05nodes\x18\x02 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\"\xe3\x01\n" +
 	"\n" +
 	"NextEvents\x12\x12\n" +
 	"\x04wait\x18\x01 \x01(\bR\x04wait\x125\n" +
 	"\bdeadline\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bdeadline\x12#\n" +
 	"\rhas_condition\x18\x03 \x01(\bR\fhasCondition\x120\n" +
-	"\x14condition_read_clock\x18\x04 \x01(\bR\x12conditionReadClock\"\xbb\x01\n" +
+	"\x14condition_read_clock\x18\x04 \x01(\bR\x12conditionReadClock\x123\n" +
+	"\x16canceled_call_task_ids\x18\x05 \x03(\rR\x13canceledCallTaskIds\"\xbb\x01\n" +
 	"\tLoopTimer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x17\n" +
 	"\atask_id\x18\x02 \x01(\rR\x06taskId\x124\n" +

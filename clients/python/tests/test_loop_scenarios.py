@@ -50,6 +50,7 @@ class Interpreter:
         self.is_async = isinstance(loop, aio.EventLoop)
         self.timers: dict[str, Any] = {}
         self.instances: Mapping[str, object] = {}
+        self.watch: Any = None
 
     def run(self, steps: list[Any], app: Any = None, message: Any = None) -> Any:
         return (run_with_asyncio if self.is_async else run_directly)(self.perform(steps, app, message))
@@ -108,6 +109,15 @@ class Interpreter:
                 yield self.network[node].send(text, topic="".join(topic))
             case ["readFrom", node]:
                 yield self.network[node].messages()
+            case ["watch", node]:
+                self.watch = yield (self.network if node == "*" else self.network[node]).watch()
+            case ["watchMembers", node]:
+                self.watch = yield self.network[node].watch_members()
+            case ["readWatch"]:
+                item = yield anext(self.watch, None) if self.is_async else next(self.watch, None)
+                self.trace.append(f"{name} {'closed' if item is None else 'item'}")
+            case ["closeWatch"]:
+                self.watch.close()
             case ["replicate", text, ms]:
                 try:
                     yield app.node.send(text, min_replicas=2, timeout=int(ms) / 1000)
@@ -125,6 +135,8 @@ class Interpreter:
                     self.trace.append(f"{name} {error.reason}")
             case ["delayBetween", a, b, ms]:
                 yield self.network.add_faults(faults.delay(int(ms) / 1000, between=(a, b)))
+            case ["setSpeed", speed]:
+                yield self.network.set_speed(float(speed))
             case ["advance", ms]:
                 yield self.network.advance(int(ms) / 1000)
             case ["advanceByRpc", ms]:

@@ -16,7 +16,7 @@ import * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
 import { ArgumentTypeError, invalidRequestError, invalidStateError, PeersterError } from './errors.js';
 import { isStartOrStop, loopClosedError, NetworkSource, NodeSource } from './event-sources.js';
-import { fromCallError, handlerContext, Invocation, runningLoops, stateListeners } from './handler-calls.js';
+import { fromCallError, handlerContext, Invocation, runningLoops, type Send, stateListeners } from './handler-calls.js';
 import { createConsole, toBestEffortSend, toTraceText, UnsentChanges } from './handler-outputs.js';
 import type { MemberUpdate } from './member-watch.js';
 import { Network } from './network.js';
@@ -280,7 +280,8 @@ export class EventLoop implements AsyncDisposable {
     else if (event !== undefined) await this.dispatch(event.taskId, event.payload as Payload);
     else {
       this.state = 'waiting';
-      const value = { ...run, wait: true, conditionReadClock: this.clock.wasRead };
+      const canceledCallTaskIds = [...this.invocations].flatMap(([id, each]) => (each.isCallCanceled ? id : []));
+      const value = { ...run, wait: true, conditionReadClock: this.clock.wasRead, canceledCallTaskIds };
       const { outcome } = await this.exchange({ $case: 'next', value });
       this.state = 'running';
       return outcome?.$case === 'deadlineReached';
@@ -360,12 +361,13 @@ export class EventLoop implements AsyncDisposable {
   }
 
   private invoke(taskId: number, description: string, handler: Handler): Promise<void> {
-    const invocation: Invocation = new Invocation(description, (node, request, call) => {
+    const send: Send = (node, request, call) => {
       const task = this.tasks.get(taskId);
       return task?.name === node && this.virtualStart !== undefined
         ? this.send(task, invocation, request, call)
         : call();
-    });
+    };
+    const invocation = new Invocation(description, send, this.wake);
     this.invocations.set(taskId, invocation);
     // Code that outlives its handler, for example by awaiting a timer, becomes part of the handler that wakes it.
     const current = () => (invocation.hasEnded ? this.invocations.get(taskId) : invocation);

@@ -13,8 +13,13 @@ import { fromGrpcError, type PeersterError } from './errors.js';
 
 type Call = Pick<HandlerCall, 'method' | 'node' | 'request' | 'watch'>;
 type Reply = Omit<CallResult, 'error'> & { readonly error: PeersterError | undefined };
+interface QueuedCall {
+  readonly call: Call;
+  readonly signal: AbortSignal | undefined;
+  readonly resolve: (reply: Reply) => void;
+}
 /** Performs a SendMessage call of a handler to the named node. `call` makes the call over the loop's stream. */
-type Send = (
+export type Send = (
   node: string,
   request: SendMessageRequest,
   call: () => Promise<SendMessageResponse>,
@@ -44,13 +49,14 @@ export function reportState(trailer: Metadata): void {
 /** One run of a handler. It lasts until the handler has returned and all its calls have been served, one at a time. */
 export class Invocation {
   hasEnded = false;
-  private readonly calls: { readonly call: Call; readonly resolve: (reply: Reply) => void }[] = [];
+  private readonly calls: QueuedCall[] = [];
   private outcome: PromiseSettledResult<unknown> | undefined;
   private wake = (): void => {};
 
   constructor(
     readonly description: string,
     readonly send: Send,
+    private readonly onCallCanceled: () => void,
   ) {}
 
   /** Whether the handler has a call in progress, which a later send must not overtake. */
@@ -58,15 +64,21 @@ export class Invocation {
     return this.calls.length > 0;
   }
 
+  /** Whether the server should end the call in progress. */
+  get isCallCanceled(): boolean {
+    return this.calls[0]?.signal?.aborted === true;
+  }
+
   async start(handler: () => unknown): Promise<void> {
     [this.outcome] = await Promise.allSettled([Promise.resolve().then(() => handler())]);
     this.wake();
   }
 
-  /** Queues a call. The promise never settles if the handler's node stops first. */
-  call(call: Call): Promise<Reply> {
+  /** Queues a call, which `signal` cancels. The promise never settles if the handler's node stops first. */
+  call(call: Call, signal: AbortSignal | undefined): Promise<Reply> {
     this.wake();
-    return new Promise((resolve) => this.calls.push({ call, resolve }));
+    signal?.addEventListener('abort', this.onCallCanceled); // All calls of a loop add the same listener.
+    return new Promise((resolve) => this.calls.push({ call, signal, resolve }));
   }
 
   /** Completes the previous call, and returns the next call. Returns undefined at the end, or throws the handler's error. */

@@ -114,7 +114,7 @@ function createLazyClient<Client extends object>(
       const bytes = requestType.encode(requestType.fromPartial(request as never) as never).finish();
       const watch = options.metadata?.get(WATCH_METADATA_KEY);
       const call = { method: path, node: encodeURIComponent(node), request: bytes, watch };
-      const { responses, error, watchReady } = await handler.call(call);
+      const { responses, error, watchReady } = await handler.call(call, watch ? options.signal : undefined);
       if (watchReady) options.onTrailer?.(Metadata({ [WATCH_READY_TRAILER_KEY]: 'true' }));
       for (const response of responses) yield responseType.decode(response);
       if (error !== undefined) throw error;

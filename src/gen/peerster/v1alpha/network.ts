@@ -2195,6 +2195,11 @@ export interface NextEvents {
   hasCondition: boolean;
   /** Optional. True if the latest evaluation of the condition has read the clock. */
   conditionReadClock: boolean;
+  /**
+   * Optional. The suspended tasks whose call the client has canceled, for example because the call polls for a watch that
+   * is now closed. Each call ends with CANCELLED before the network runs. A call that has already ended keeps its result.
+   */
+  canceledCallTaskIds: number[];
 }
 
 /** A timer of an event loop. */
@@ -12794,7 +12799,7 @@ export const StartApplications: MessageFns<StartApplications> = {
 };
 
 function createBaseNextEvents(): NextEvents {
-  return { wait: false, deadline: undefined, hasCondition: false, conditionReadClock: false };
+  return { wait: false, deadline: undefined, hasCondition: false, conditionReadClock: false, canceledCallTaskIds: [] };
 }
 
 export const NextEvents: MessageFns<NextEvents> = {
@@ -12810,6 +12815,13 @@ export const NextEvents: MessageFns<NextEvents> = {
     }
     if (message.conditionReadClock !== false) {
       writer.uint32(32).bool(message.conditionReadClock);
+    }
+    if (message.canceledCallTaskIds.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.canceledCallTaskIds) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -12859,6 +12871,24 @@ export const NextEvents: MessageFns<NextEvents> = {
             message.conditionReadClock = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag === 40) {
+              message.canceledCallTaskIds.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.canceledCallTaskIds.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12885,6 +12915,11 @@ export const NextEvents: MessageFns<NextEvents> = {
         : isSet(object.condition_read_clock)
         ? globalThis.Boolean(object.condition_read_clock)
         : false,
+      canceledCallTaskIds: globalThis.Array.isArray(object?.canceledCallTaskIds)
+        ? object.canceledCallTaskIds.map((e: any) => globalThis.Number(e))
+        : globalThis.Array.isArray(object?.canceled_call_task_ids)
+        ? object.canceled_call_task_ids.map((e: any) => globalThis.Number(e))
+        : [],
     };
   },
 
@@ -12902,6 +12937,9 @@ export const NextEvents: MessageFns<NextEvents> = {
     if (message.conditionReadClock !== false) {
       obj.conditionReadClock = message.conditionReadClock;
     }
+    if (message.canceledCallTaskIds?.length) {
+      obj.canceledCallTaskIds = message.canceledCallTaskIds.map((e) => Math.round(e));
+    }
     return obj;
   },
 
@@ -12916,6 +12954,7 @@ export const NextEvents: MessageFns<NextEvents> = {
       : undefined;
     message.hasCondition = object.hasCondition ?? false;
     message.conditionReadClock = object.conditionReadClock ?? false;
+    message.canceledCallTaskIds = object.canceledCallTaskIds?.map((e) => e) || [];
     return message;
   },
 };

@@ -160,7 +160,7 @@ export class LoopSession {
 
   private perform({ action }: api.RunEventLoopRequest): Reply | Promise<Reply> {
     if (action?.$case === 'open') throw invalidRequest('the event loop is already open');
-    if (action?.$case === 'next') return action.value.wait ? this.awaitBatch(action.value) : this.refreshBatch();
+    if (action?.$case === 'next') return this.nextBatch(action.value);
     if (action?.$case === 'call') return this.call(action.value);
     if (action?.$case === 'start') this.applications.assign(action.value);
     return {};
@@ -176,6 +176,12 @@ export class LoopSession {
   private createBatch(): api.LoopEventBatch {
     this.livelock?.recordBacklog(this.scheduler.countBacklog());
     return { events: this.scheduler.offer() };
+  }
+
+  private async nextBatch(next: api.NextEvents): Promise<Reply> {
+    for (const id of next.canceledCallTaskIds) this.scheduler.findTask(id)?.call?.abort();
+    if (next.canceledCallTaskIds.length > 0) await drainPromises(); // The calls must end before the clock advances.
+    return next.wait ? this.awaitBatch(next) : this.refreshBatch();
   }
 
   private async refreshBatch(): Promise<Reply> {

@@ -67,8 +67,10 @@ state_listeners: set[WeakMethod[Callable[[NetworkState], None]]] = set()
 class TunneledCall:
     """A call over the stream of an event loop. The first read suspends the handler until the call has ended."""
 
-    def __init__(self, perform: Callable[[], Result[CallResult]], decode: Callable[[bytes], object]) -> None:
-        self._perform, self._decode = perform, decode
+    def __init__(
+        self, perform: Callable[[], Result[CallResult]], decode: Callable[[bytes], object], cancel: Callable[[], None]
+    ) -> None:
+        self._perform, self._decode, self.cancel = perform, decode, cancel
         self._result: CallResult | None = None
 
     def next(self, timeout: float | None) -> Any:
@@ -143,6 +145,7 @@ def poll_watch(
     """
     with translate_errors():
         if (handler := current_handler.get()) and (tunneled := handler.tunnel(method, request, metadata, timeout)):
+            on_start(tunneled.cancel)
             return tunneled.next(None), tunneled.is_watch_ready
         invoke = partial(call_without_deadline, on_start=on_start)
         response, trailers = _call_directly(invoke, method, request, metadata, timeout)

@@ -178,6 +178,8 @@ class _Invocation:
     def __init__(self, loop: EventLoop, task_id: int, description: str, run: Callable[[], object]):
         self.task_id, self.description, self._loop = task_id, description, loop
         self._call_count = 0  # The calls in progress, which a later send must not overtake.
+        self.awaited_call: pb.HandlerCall | None = None  # The call for which the server has last suspended the handler.
+        self.canceled_calls: list[pb.HandlerCall] = []
         scope = app._modules if (app := loop._apps.get(task_id)) else nullcontext()
         self.fiber: Fiber[pb.HandlerCall, pb.CallResult] = Fiber(partial(self._main, run), scope)
 
@@ -235,7 +237,12 @@ class _Invocation:
             timeout=None if timeout is None else to.timeout(timeout),
             handler=self.description,
         )
-        return TunneledCall(partial(self._ask, call), GetMessageClass(method.output_type).FromString)
+        decode = GetMessageClass(method.output_type).FromString
+        return TunneledCall(partial(self._ask, call), decode, partial(self._cancel, call))
+
+    def _cancel(self, call: pb.HandlerCall) -> None:
+        self.canceled_calls.append(call)
+        self._loop._wake()
 
 
 class EventLoop:
@@ -515,6 +522,9 @@ class EventLoop:
                     self._flush()
             else:
                 self._is_waiting = True
+                wait.canceled_call_task_ids[:] = [
+                    task_id for task_id, each in self._suspended.items() if each.awaited_call in each.canceled_calls
+                ]
                 has_ended = (self._exchange(next=wait)).deadline_reached
                 self._is_waiting = False
 
@@ -605,6 +615,7 @@ class EventLoop:
             while (call := self._run_fiber(invocation, result)) is not None:
                 response = self._exchange(call=call)
                 if not response.HasField("result"):
+                    invocation.awaited_call = call
                     self._suspended[invocation.task_id] = invocation
                     return
                 result = response.result

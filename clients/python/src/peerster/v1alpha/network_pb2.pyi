@@ -3315,6 +3315,7 @@ class NextEvents(google.protobuf.message.Message):
     DEADLINE_FIELD_NUMBER: builtins.int
     HAS_CONDITION_FIELD_NUMBER: builtins.int
     CONDITION_READ_CLOCK_FIELD_NUMBER: builtins.int
+    CANCELED_CALL_TASK_IDS_FIELD_NUMBER: builtins.int
     wait: builtins.bool
     """Optional. If true, the network runs until an event is ready. If false, the batch contains only starts, stops and the
     rest of the current round. A run begins with such a request, so that it checks its condition before time passes.
@@ -3330,6 +3331,12 @@ class NextEvents(google.protobuf.message.Message):
     def deadline(self) -> google.protobuf.duration_pb2.Duration:
         """Optional. The network time at which the run ends. Events at exactly this time still belong to the run."""
 
+    @property
+    def canceled_call_task_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+        """Optional. The suspended tasks whose call the client has canceled, for example because the call polls for a watch that
+        is now closed. Each call ends with CANCELLED before the network runs. A call that has already ended keeps its result.
+        """
+
     def __init__(
         self,
         *,
@@ -3337,9 +3344,10 @@ class NextEvents(google.protobuf.message.Message):
         deadline: google.protobuf.duration_pb2.Duration | None = ...,
         has_condition: builtins.bool = ...,
         condition_read_clock: builtins.bool = ...,
+        canceled_call_task_ids: collections.abc.Iterable[builtins.int] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["deadline", b"deadline"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["condition_read_clock", b"condition_read_clock", "deadline", b"deadline", "has_condition", b"has_condition", "wait", b"wait"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["canceled_call_task_ids", b"canceled_call_task_ids", "condition_read_clock", b"condition_read_clock", "deadline", b"deadline", "has_condition", b"has_condition", "wait", b"wait"]) -> None: ...
 
 global___NextEvents = NextEvents
 
