@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
-	"maps"
 	"os"
 	"runtime"
 	"strings"
@@ -168,10 +167,13 @@ func (target *client) awaitVector(ctx context.Context, c command) error {
 	if err != nil {
 		return err
 	}
-	vector = maps.Clone(vector)
-	runtime.GC()
+	var decoded peerster.VersionVector
+	encoded, _ := json.Marshal(vector)
+	if err := json.Unmarshal(encoded, &decoded); err != nil {
+		return err
+	}
 	timeout, _ := time.ParseDuration(c.Timeout + "ms")
-	return target.node.AwaitRumors(ctx, vector, peerster.WithTimeout(timeout))
+	return target.node.AwaitRumors(ctx, decoded, peerster.WithTimeout(timeout))
 }
 
 func (target *client) watch(ctx context.Context, c command) error {

@@ -11,6 +11,7 @@ import gc
 import inspect
 import json
 import os
+import pickle
 import sys
 import threading
 import time
@@ -78,7 +79,7 @@ async def execute(command: Json) -> Json:
         case "add-peer" | "remove-peer" | "join":
             await resolve(getattr(node_of(command), command["do"].replace("-", "_"))(command["address"]))
         case "await-vector":
-            vector = dict(await resolve(clients[command["node"]].version_vector()))
+            vector = pickle.loads(pickle.dumps({**await resolve(clients[command["node"]].version_vector())}))
             await resolve(clients[name].await_rumors(vector, float(command["timeout"]) / 1000))
         case "kill":
             await resolve(node_of(command).kill())
