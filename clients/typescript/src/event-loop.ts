@@ -88,7 +88,7 @@ interface Task extends Factory {
 /**
  * Runs an application on each node of a network, or on a standalone node. Handlers run one at a time, and only during
  * `start`, `runFor` and `runUntil`. In a network, a call that waits, such as a send with `minReplicas`, suspends only
- * the handler's own application. This class is experimental and may change in a minor release.
+ * the handler's own application. This class is experimental.
  *
  * In virtual time, the network's `advance`, `awaitConverged` and `runUntil` would skip the applications. From `start`
  * until `close`, they therefore fail with `INVALID_STATE`, unless a handler calls them.
