@@ -8,6 +8,7 @@ package peerster
 import (
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
@@ -115,18 +116,21 @@ func (n *Node) restartProcess(ctx context.Context) error {
 // You can call ExpectExit before or after the exit, and it lasts across restarts. Kill, Restart, Shutdown and injected
 // faults do not need it. On a network's node "*", it applies to all nodes and to their server.
 //
-// The call lasts as long as the node. In a subtest that shares the node, call peerstertest.ExpectExit instead.
-func (n *Node) ExpectExit() { n.isExitExpected.Store(true) }
+// In a subtest that shares the node, the call applies to the exits from that subtest's first use of the node or its network
+// until another test uses it.
+func (n *Node) ExpectExit() { config.OnExitExpected(n) }
 
 func init() {
-	config.IsExitExpected = func(node any) bool { return node.(*Node).isExitExpected.Load() }
-	config.NetworkOf = func(node any) any { return node.(*Node).network }
+	config.ConnectionOf = func(node any) *grpc.ClientConn {
+		n := node.(*Node)
+		if n.network != nil {
+			return n.network.connection
+		}
+		return n.connection
+	}
 	config.UnexpectedExits = func(node any) (descriptions []string) {
 		n := node.(*Node)
-		n.process.turn <- struct{}{}
-		defer func() { <-n.process.turn }()
-		n.process.recordExit()
-		for _, process := range n.process.unexpectedExits {
+		for _, process := range n.process.recordExit() {
 			descriptions = append(descriptions, n.exits.describeProcess(process))
 		}
 		return descriptions
@@ -151,9 +155,10 @@ type nodeProcess struct {
 	current  atomic.Pointer[program.Process]
 
 	// turn has an element while an operation is in progress. Unlike a mutex, it lets a context end the wait.
-	turn chan struct{}
-	// These fields are guarded by turn.
-	isClosed        bool
+	turn     chan struct{}
+	isClosed bool // guarded by turn
+
+	mutex           sync.Mutex // guards unexpectedExits
 	unexpectedExits []*program.Process
 }
 
@@ -178,11 +183,14 @@ func (p *nodeProcess) stop() {
 	p.recordExit()
 }
 
-// recordExit records the current process if it has exited unexpectedly.
-func (p *nodeProcess) recordExit() {
+// recordExit records the current process if it has exited unexpectedly, and returns all such processes.
+func (p *nodeProcess) recordExit() []*program.Process {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
 	if process := p.current.Load(); process.HasExitedUnasked() && !slices.Contains(p.unexpectedExits, process) {
 		p.unexpectedExits = append(p.unexpectedExits, process)
 	}
+	return p.unexpectedExits
 }
 
 // close stops the process and refuses all later operations.

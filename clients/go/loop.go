@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/peerster/peerster/clients/go/internal/config"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
@@ -193,6 +194,10 @@ func (l *EventLoop) recordResult(err error) error {
 func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition func(context.Context) (bool, error)) (isMet bool, err error) {
 	if l.isRunning.Swap(true) {
 		return false, invalidState("the event loop is already running: in a handler, use CallLater instead of waiting")
+	}
+	if l.network != nil {
+		config.OnUse(l.network.connection)
+		defer config.OnUse(l.network.connection)
 	}
 	defer l.isRunning.Store(false)
 	l.testGoroutines.Store(goroutineID(), true)

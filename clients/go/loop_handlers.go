@@ -27,6 +27,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/peerster/peerster/clients/go/internal/config"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
@@ -358,6 +359,10 @@ func routeCall(ctx context.Context, method string, request, response any, connec
 		}
 		return t.call(request, response, options...)
 	}
+	if method != npb.NetworkService_ListNodeFailures_FullMethodName {
+		config.OnUse(connection)
+		defer config.OnUse(connection)
+	}
 	if err := flushLoops(ctx, connection); err != nil {
 		return err
 	}
@@ -372,6 +377,7 @@ func routeStream(ctx context.Context, description *grpc.StreamDesc, connection *
 	if t := openTunnel(ctx, connection, method); t != nil && isFinite {
 		return t, nil
 	}
+	config.OnUse(connection)
 	if err := flushLoops(ctx, connection); err != nil {
 		return nil, err
 	}

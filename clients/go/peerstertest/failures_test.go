@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -76,11 +78,93 @@ func TestFailureOfProgramFailsTest(t *testing.T) {
 	})
 }
 
+func TestExpectExitAppliesOnlyToItsSubtest(t *testing.T) {
+	ctx := context.Background()
+	program, err := filepath.Abs("../../../test/fixtures/stdio-node/node.mjs")
+	check(t, err)
+	external := peerster.ExternalProgram{Node: "node " + program + " --fault crash-on-publish", Interface: peerster.InterfaceStdio}
+	type step func(*testing.T, *peerster.Network)
+	expect := func(_ *testing.T, network *peerster.Network) { network.Node("n2").ExpectExit() }
+	expectAll := func(_ *testing.T, network *peerster.Network) { network.Node("*").ExpectExit() }
+	crash := func(t *testing.T, network *peerster.Network) {
+		_, _ = network.Node("n2").Send(ctx, "fatal")
+		check(t, network.Restart(ctx, "n2"))
+	}
+	subtest := func(steps ...step) step {
+		return func(t *testing.T, network *peerster.Network) {
+			t.Run("subtest", func(t *testing.T) {
+				for _, step := range steps {
+					step(t, network)
+				}
+			})
+		}
+	}
+	inGoroutine := func(step step) step {
+		return func(t *testing.T, network *peerster.Network) {
+			var group sync.WaitGroup
+			group.Go(func() { step(t, network) })
+			group.Wait()
+		}
+	}
+	read := func(t *testing.T, network *peerster.Network) { _, _ = network.Info(ctx) }
+	parallel := func(t *testing.T, _ *peerster.Network) { t.Parallel() }
+	for name, each := range map[string]struct {
+		steps      []step
+		crashCount int
+	}{
+		"before and after exits":  {[]step{subtest(crash, expect, crash, crash), subtest(read)}, 0},
+		"later subtest":           {[]step{subtest(expect, crash), subtest(crash)}, 1},
+		"unused expectation":      {[]step{subtest(expectAll), subtest(crash)}, 1},
+		"earlier subtest":         {[]step{subtest(crash), subtest(expect, crash)}, 1},
+		"parent after a subtest":  {[]step{subtest(expect), crash}, 1},
+		"call in the parent":      {[]step{expect, subtest(crash), subtest(crash)}, 0},
+		"nested subtest":          {[]step{subtest(expect, subtest(crash)), subtest(crash)}, 1},
+		"goroutine of a subtest":  {[]step{subtest(read, inGoroutine(expect), inGoroutine(crash)), subtest(crash)}, 1},
+		"next to a parallel test": {[]step{subtest(subtest(parallel, expect, crash), subtest(parallel, read, read, read))}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test := &passingTest{failedTest: failedTest{TB: t}}
+			network := peerstertest.StartNetwork(test, peerster.WithNodes(2), peerster.WithExternal(external))
+			for _, step := range each.steps {
+				step(t, network)
+			}
+			if test.end(); strings.Count(test.message, "n2 crashed") != each.crashCount {
+				t.Errorf("got the failure %q, want %d crashes", test.message, each.crashCount)
+			}
+		})
+	}
+}
+
+func TestExpectExitOfStandaloneNodeEndsWithItsSubtest(t *testing.T) {
+	ctx, strategy := context.Background(), filepath.Join(t.TempDir(), "strategy.mjs")
+	check(t, os.WriteFile(strategy, []byte(crashingStrategy), 0o600))
+	test := &passingTest{failedTest: failedTest{TB: t}}
+	node := peerstertest.StartNode(test, "alice", "--strategy="+strategy, "--peers=127.0.0.1:9")
+	crash := func() {
+		_, _ = node.Send(ctx, "lost")
+		_ = node.Shutdown(ctx)
+	}
+	t.Run("expected", func(*testing.T) {
+		node.ExpectExit()
+		crash()
+	})
+	t.Run("unexpected", func(t *testing.T) {
+		check(t, node.Restart(ctx))
+		crash()
+	})
+	if test.end(); strings.Count(test.message, "has exited with") != 1 {
+		t.Errorf("got the failure %q, want one exit", test.message)
+	}
+}
+
+// crashingStrategy throws while the node waits for its silent peer to take a message.
+const crashingStrategy = "export default (node) => ({ onRumor() { node.after(500, () => { throw new Error('the planted bug'); }); } });"
+
 func TestExitOfStandaloneNodeFailsTestUnlessRequested(t *testing.T) {
 	ctx := context.Background()
-	// The strategy throws while the node waits for its silent peer to take the message.
 	strategy := filepath.Join(t.TempDir(), "strategy.mjs")
-	check(t, os.WriteFile(strategy, []byte("export default (node) => ({ onRumor() { node.after(500, () => { throw new Error('the planted bug'); }); } });"), 0o600))
+	check(t, os.WriteFile(strategy, []byte(crashingStrategy), 0o600))
 	loseMessage := func(test peerstertest.TB, flags ...string) *peerster.Node {
 		node := peerstertest.StartNode(test, "alice", append(flags, "--peers=127.0.0.1:9")...)
 		_, _ = node.Send(ctx, "lost")

@@ -68,7 +68,7 @@ func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 		defer hasEnded.Store(true)
 		return listNetworkFailures(network)
 	})
-	check := newFailureCheck(t, network, func() []nodeFailure {
+	check := newFailureCheck(t, network.Node(allNodes), func() []nodeFailure {
 		if hasEnded.Load() {
 			return listLastFailures()
 		}
@@ -77,7 +77,7 @@ func StartNetwork(t TB, options ...peerster.NetworkOption) *peerster.Network {
 	finish = sync.OnceFunc(func() {
 		takeDigest()
 		listLastFailures()
-		if describeFailures(check.unexcused()) != "" || isFailing(t) {
+		if len(check.unexcused()) > 0 || isFailing(t) {
 			t.Logf("%s", lazyText(func() string { return run.report(network, position, describeRun(lastRun.Load())) }))
 		}
 	})

@@ -49,12 +49,16 @@ func (option Option) Apply(network *Network) error { return option(network) }
 // StopSharedServer implements peerstertest.StopServer. Package peerster, which owns the server, sets this variable.
 var StopSharedServer func()
 
-// IsExitExpected reports whether ExpectExit has been called on a *peerster.Node. Package peerster sets this variable.
-var IsExitExpected func(node any) bool
+// OnExitExpected receives the *peerster.Node of each call of ExpectExit. Package peerstertest sets this variable.
+var OnExitExpected = func(node any) {}
 
-// NetworkOf returns the *peerster.Network of a *peerster.Node, which is nil for a standalone node. Package peerster sets
-// this variable.
-var NetworkOf func(node any) any
+// OnUse runs on the caller's goroutine before and after each unary RPC and each run of an event loop, and before each
+// stream. It does not run for ListNodeFailures, so it may make that call. Package peerstertest sets this variable.
+var OnUse = func(*grpc.ClientConn) {}
+
+// ConnectionOf returns the connection of a *peerster.Node, which the nodes of a network share. Package peerster sets this
+// variable.
+var ConnectionOf func(node any) *grpc.ClientConn
 
 // UnexpectedExits returns the cause and the last output of each unexpected exit of a *peerster.Node from StartNode.
 // Package peerster sets this variable.

@@ -1,0 +1,163 @@
+// This file decides which exits a test has expected, if several tests share a node or a network.
+//
+// Node.ExpectExit has no *testing.T, so no cleanup can end its effect. However, each test and subtest has a goroutine of
+// its own, and package peerster reports each use of a connection. When another test takes over the connection, the check
+// lists the failures so far. These lists delimit the span of each test, from its first use until the use that follows its
+// last one. A use by a subtest also counts for its parents, and any other goroutine acts for the latest test.
+
+package peerstertest
+
+import (
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+
+	"google.golang.org/grpc"
+
+	"github.com/peerster/peerster/clients/go"
+	"github.com/peerster/peerster/clients/go/internal/config"
+)
+
+// span is a part of a run, given by the number of failures with each description at its two ends.
+type span struct {
+	before, after map[string]int // after is nil while the span lasts
+	parent        *span          // the span of the enclosing test, if any
+}
+
+// contains reports whether the nth failure with a description has happened in the span.
+func (s *span) contains(description string, nth int) bool {
+	return nth > s.before[description] && (s.after == nil || nth <= s.after[description])
+}
+
+// setEnd sets the end of a test's span and of the spans of its parents.
+func (s *span) setEnd(after map[string]int) {
+	for ; s != nil; s = s.parent {
+		s.after = after
+	}
+}
+
+// expectation excuses the exits of a node during a span.
+type expectation struct {
+	node *peerster.Node
+	*span
+}
+
+// failureCheck finds the failures of one standalone node or network.
+type failureCheck struct {
+	list func() []nodeFailure
+
+	mutex        sync.Mutex       // guards the following fields and all spans
+	owner        *span            // the test that has started the node or the network; its span never ends
+	tests        map[string]*span // by goroutine ID
+	latestTest   *span
+	expectations []expectation
+}
+
+// failureChecks maps the connection of each standalone node and network of a running test to its *failureCheck.
+var failureChecks sync.Map
+
+// newFailureCheck must be called before the cleanup that reports the failures is registered.
+func newFailureCheck(t TB, node *peerster.Node, list func() []nodeFailure) *failureCheck {
+	owner, _ := identifyTest()
+	whole := &span{}
+	check := &failureCheck{list: list, owner: whole, tests: map[string]*span{owner: whole}, latestTest: whole}
+	failureChecks.Store(config.ConnectionOf(node), check)
+	t.Cleanup(func() { failureChecks.Delete(config.ConnectionOf(node)) })
+	return check
+}
+
+// withCheck calls action with the locked check of a connection, if the connection has a check.
+func withCheck(connection *grpc.ClientConn, action func(*failureCheck)) {
+	if stored, ok := failureChecks.Load(connection); ok {
+		check := stored.(*failureCheck)
+		check.mutex.Lock()
+		defer check.mutex.Unlock()
+		action(check)
+	}
+}
+
+func init() {
+	config.OnUse = func(connection *grpc.ClientConn) { withCheck(connection, (*failureCheck).recordUse) }
+	config.OnExitExpected = func(node any) {
+		withCheck(config.ConnectionOf(node), func(c *failureCheck) {
+			c.recordUse()
+			c.expectations = append(c.expectations, expectation{node.(*peerster.Node), c.latestTest})
+		})
+	}
+}
+
+// identifyTest returns the goroutine IDs of the calling test and of its parent, or empty strings on any other goroutine.
+func identifyTest() (test, parent string) {
+	stack := string(debug.Stack()) // The first line is, for example, "goroutine 7 [running]:".
+	_, creator, isTest := strings.Cut(stack, "\ncreated by testing.(*T).Run in goroutine ")
+	if !isTest {
+		return "", ""
+	}
+	return strings.SplitN(stack, " ", 3)[1], strings.Fields(creator)[0]
+}
+
+// recordUse makes the calling test the latest test.
+func (c *failureCheck) recordUse() {
+	test, parent := identifyTest()
+	if test == "" || c.tests[test] == c.latestTest {
+		return
+	}
+	now := c.countFailures()
+	for _, id := range []string{test, parent} {
+		if c.tests[id] == nil {
+			c.tests[id] = &span{before: now}
+		}
+	}
+	c.latestTest.setEnd(now)
+	c.latestTest = c.tests[test]
+	c.latestTest.parent = c.tests[parent]
+	c.latestTest.setEnd(nil)
+	c.owner.setEnd(nil)
+}
+
+func (c *failureCheck) countFailures() map[string]int {
+	counts := map[string]int{}
+	for _, failure := range c.list() {
+		counts[failure.description]++
+	}
+	return counts
+}
+
+// unexcused returns the failures that no test has expected.
+func (c *failureCheck) unexcused() (failures []nodeFailure) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	counts := map[string]int{} // Two exits can have the same description.
+	for _, failure := range c.list() {
+		counts[failure.description]++
+		if !slices.ContainsFunc(c.expectations, func(e expectation) bool {
+			return slices.Contains(failure.exemptedBy, e.node) && e.contains(failure.description, counts[failure.description])
+		}) {
+			failures = append(failures, failure)
+		}
+	}
+	return failures
+}
+
+// ExpectExit is like [peerster.Node.ExpectExit], but excuses exactly the exits that happen between this call and the end of
+// t. Use it for a shared node if the tests have no *testing.T of their own, as with Ginkgo or rapid.
+func ExpectExit(t TB, node *peerster.Node) {
+	t.Helper()
+	stored, ok := failureChecks.Load(config.ConnectionOf(node))
+	if !ok {
+		t.Fatal(fmt.Sprintf("cannot expect an exit of %v: package peerstertest has not started it, or its test has ended", node))
+		return
+	}
+	check := stored.(*failureCheck)
+	during := &span{before: check.countFailures()}
+	check.mutex.Lock()
+	defer check.mutex.Unlock()
+	check.expectations = append(check.expectations, expectation{node, during})
+	t.Cleanup(func() {
+		check.mutex.Lock()
+		defer check.mutex.Unlock()
+		during.after = check.countFailures()
+	})
+}
