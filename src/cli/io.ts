@@ -50,8 +50,8 @@ export interface Io {
    * process immediately, unless it is a duplicate of the first request.
    *
    * @param endWait Called when the command should stop without waiting for other nodes: on another stop request, and
-   *   before the signal is aborted because standard input has closed. If the function returns true, it has ended a wait,
-   *   and the process does not exit immediately.
+   *   before the signal is aborted because standard input has closed. If the function returns true, the command has an
+   *   outcome to report, and the process does not exit immediately.
    */
   stopSignal(endWait?: () => boolean): AbortSignal;
   /**
@@ -262,9 +262,7 @@ function stopSignal(endWait = endCommandWait): AbortSignal {
   // Closing a terminal can send SIGHUP more than once. SIGHUP therefore bypasses `stop`, which would take the second
   // signal as a request to exit without finishing the shutdown.
   if (writesToTerminal()) process.on('SIGHUP', () => controller.abort());
-  const onStdinClosed = (): void => {
-    if (!endCommandWait()) stop(0)();
-  };
+  const onStdinClosed = (): void => (endCommandWait() ? controller.abort() : stop(0)());
   // With --sandbox, a command reruns itself in a child process. The child's IPC channel closes when the parent is
   // stopped or dies, and the child must then stop too.
   if (process.connected) process.once('disconnect', stop(130));

@@ -114,6 +114,25 @@ func TestShutdownDoesNotExcuseSignal(t *testing.T) {
 	}
 }
 
+func TestSecondSignalIsRequestedStop(t *testing.T) {
+	skipIfShort(t)
+	readPID, test := recordPID(t), &passingTest{failedTest: failedTest{TB: t}}
+	seed, seedPID := peerstertest.StartNode(test, "seed", "--cluster=test", "--membership"), readPID()
+	member := peerstertest.StartNode(test, "member", "--cluster=test", "--join="+seed.GossipAddress())
+	pid := readPID()
+	_, err := member.Send(context.Background(), "hello", peerster.WithMinReplicas(2))
+	check(t, err)
+	// The member waits two seconds for the suspended seed node to confirm its departure.
+	check(t, syscall.Kill(seedPID, syscall.SIGSTOP))
+	for syscall.Kill(pid, syscall.SIGTERM) == nil {
+		time.Sleep(50 * time.Millisecond)
+	}
+	check(t, seed.Kill(context.Background()))
+	if test.end(); test.message != "" {
+		t.Errorf("got the failure %q, want none", test.message)
+	}
+}
+
 func TestFailedServerIsReplaced(t *testing.T) {
 	skipIfShort(t)
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {

@@ -255,6 +255,50 @@ def test_fails_during_a_removal(peerster_network): start_network(peerster_networ
     assert run_suite(pytester, source).count("\nIf the test expects an exit") == 4
 
 
+def test_second_signal_is_a_requested_stop_but_hides_no_crash(pytester: pytest.Pytester) -> None:
+    pytester.makefile(".mjs", faulty="export default () => ({ onRumor() { throw new Error('the planted bug'); } });")
+    source = """
+import re
+from pathlib import Path
+
+def insist(pid, number, is_running):
+    # The node waits two seconds for a paused member to confirm its departure.
+    while is_running():
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+        time.sleep(0.05)
+
+def start_member(peerster_node, **options):
+    flags = ["--cluster=test", "--set=linkTimeout=60s"]
+    seed = peerster_node("seed", flags=[*flags, "--membership"])
+    member = peerster_node("member", flags=[*flags, f"--join={seed.gossip_address}"], **options)
+    while len(member.members()) < 2:
+        time.sleep(0.01)
+    os.kill(seed.process.pid, signal.SIGSTOP)
+    return seed, member
+
+def test_passes_for_a_standalone_node(peerster_node):
+    seed, member = start_member(peerster_node)
+    insist(member.process.pid, signal.SIGINT, lambda: member.process.is_running)
+    seed.kill()
+    assert member.process._child.returncode == 130
+
+def test_passes_in_a_network(peerster_network):
+    network = peerster_network(nodes=2, join="n1", engine="processes")
+    network.await_converged()
+    network.pause("n1")
+    pid = int(re.search(r'"pid":([0-9]+)', str(network.output("n2")))[1])
+    insist(pid, signal.SIGTERM, lambda: network.node_statuses()[1].state.name == "UP")
+
+def test_fails_after_a_crash(peerster_node):
+    seed, member = start_member(peerster_node, strategy=Path("faulty.mjs").resolve())
+    crash(member)
+    insist(member.process.pid, signal.SIGTERM, lambda: member.process.is_running)
+    seed.kill()
+"""
+    assert "has exited with status 1; last output" in run_suite(pytester, source)
+
+
 def test_exit_of_an_attached_node_fails_the_test_unless_it_was_requested(pytester: pytest.Pytester) -> None:
     pytester.makefile(".mjs", faulty="export default () => ({ onRumor() { throw new Error('the planted bug'); } });")
     source = """

@@ -96,8 +96,8 @@ class NodeRunner {
   private readonly stopped: Promise<undefined>;
   private server: (ListeningServer & Partial<AttachableServer>) | undefined;
   private web: WebServer | undefined;
-  /** The running instance, if any. */
-  private node: UdpNode | undefined;
+  /** The latest instance, with the signal that an error of its custom strategy aborts. */
+  private instance: { readonly node: UdpNode; readonly failed: AbortSignal; readonly isAttached: boolean } | undefined;
   private isHandoverSkipped = false;
 
   /**
@@ -116,17 +116,18 @@ class NodeRunner {
 
   /**
    * Ends the handover of the node's messages, or prevents a later one. Returns whether the process must keep running to
-   * report the outcome of a handover.
+   * report how the node has ended.
    */
   skipHandover(): boolean {
     this.isHandoverSkipped = true;
-    const { node } = this;
-    if (node === undefined) return false;
-    // If the handover has already failed, the node reports the lost messages only after it has announced its departure,
-    // which takes at most two seconds. Exiting on a signal during that time would lose the report.
-    return (
-      node.skipDrain() || (!node.closing.aborted && node.query(({ drainReport }) => drainReport?.isFailure === true))
-    );
+    if (this.instance === undefined) return false;
+    const { node, failed, isAttached } = this.instance;
+    // A node reports a crash or lost messages only after it has announced its departure, which takes at most two seconds.
+    // If it exited on a signal during that time, the exit status would claim an ordinary stop.
+    const hasFailed =
+      failed.aborted || node.failure !== undefined || node.query(({ drainReport }) => drainReport?.isFailure === true);
+    // An attached run cannot see the exit status, so it takes a connection that breaks without notice for a crash.
+    return node.skipDrain() || hasFailed || isAttached;
   }
 
   async run(): Promise<void> {
@@ -146,7 +147,7 @@ class NodeRunner {
   private async runNextInstance(): Promise<boolean> {
     const { attachable, options, outputs } = this;
     const isAttached = attachable?.isAttached === true;
-    if (isAttached && this.node?.info.isEncrypted && !isLoopback(attachable.boundAddress.host))
+    if (isAttached && this.instance?.node.info.isEncrypted && !isLoopback(attachable.boundAddress.host))
       outputs.logger.log(
         'warn',
         'an attached run does not use the cluster key, so gossip is unencrypted until the run ends',
@@ -173,7 +174,7 @@ class NodeRunner {
     let metrics: NodeMetricsServer | undefined;
     let shouldExit = false;
     let report: DrainReport | undefined;
-    this.node = node;
+    this.instance = { node, failed, isAttached: attachable?.isAttached === true };
     outputs.logOptions.name = node.info.name;
     try {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.

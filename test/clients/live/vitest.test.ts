@@ -58,7 +58,7 @@ test('a test fails if and only if a node exits unasked or violates the protocol'
   const program = join(ROOT, 'test/fixtures/stdio-node/node.mjs');
   const output = await createProject().run(`PROGRAM='${program}' npx vitest run node-failures`);
   expect(output).toContain(
-    IS_VITEST_3 ? 'Tests  14 failed | 9 passed | 1 skipped (24)' : 'Tests  15 failed | 9 passed (24)',
+    IS_VITEST_3 ? 'Tests  14 failed | 10 passed | 1 skipped (25)' : 'Tests  15 failed | 10 passed (25)',
   );
   expect(output).not.toMatch(/× .* > passes|✓ .* > fails/);
   expect(output).toMatch(/Error: at 0.000 s, n2 crashed: .*the planted bug.*call expectExit\(\).*to replay this run/s);

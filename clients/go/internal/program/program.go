@@ -27,9 +27,11 @@ const (
 	stopTimeout  = 5 * time.Second
 	// outputTimeout limits how long a child process can keep the output pipe open after the program exits.
 	outputTimeout = 2 * time.Second
-	// handoverFailedStatus is the exit status of a node that has stopped on request, but whose handover has failed.
-	handoverFailedStatus = 69
 )
+
+// stopStatuses are the exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT
+// or SIGTERM.
+var stopStatuses = []int{0, 69, 130, 143}
 
 // Process is a running peerster program. The program exits when its standard input closes, so it never outlives the
 // parent process.
@@ -234,10 +236,9 @@ func (p *Process) FutureOutput() func() string {
 	}
 }
 
-// isRequested reports whether a request explains the way in which the program has exited. The program exits with status 0
-// or handoverFailedStatus only on request, for example after SIGTERM.
+// isRequested reports whether a request explains the way in which the program has exited.
 func (p *Process) isRequested(exit *os.ProcessState) bool {
-	return exit.Success() || exit.ExitCode() == handoverFailedStatus || p.isKillRequested.Load() && wasKilled(exit)
+	return slices.Contains(stopStatuses, exit.ExitCode()) || p.isKillRequested.Load() && wasKilled(exit)
 }
 
 // HasExitedUnasked reports whether the program has failed in a way that no request to stop explains.

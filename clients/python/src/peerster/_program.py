@@ -37,7 +37,8 @@ _DRAIN_TIMEOUT_SECONDS = 2.0
 _EXIT_POLL_INTERVAL_SECONDS = 0.005
 _START_TIMEOUT_SECONDS = 20.0
 _KILLED_STATUS = 1 if sys.platform == "win32" else -signal.SIGKILL
-_HANDOVER_FAILED_STATUS = 69
+_STOP_STATUSES = (0, 69, 130, 143)
+"""The exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT or SIGTERM."""
 _READY_PREFIX = '{"ready":true'
 
 # Windows ignores start_new_session. A new process group has the same effect on Ctrl-C.
@@ -271,8 +272,7 @@ class Process:
         )
         self._pipe = cast(BufferedReader, self._child.stdout)
         self._is_ready = False
-        # The program exits with these statuses only on request, for example after SIGTERM.
-        self._allowed_statuses = {0, _HANDOVER_FAILED_STATUS}
+        self._allowed_statuses: set[int] = set(_STOP_STATUSES)
         self._startup_output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)  # Without the lines of earlier children.
         self._ready_or_exited = threading.Event()
         self._monitor = ExitMonitor(self._child, self.ready_message.get("name", ""))

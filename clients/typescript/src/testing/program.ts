@@ -19,8 +19,8 @@ import { CLIENT_CLOSED, PeersterError, requireRealNextTick } from '../errors.js'
 import { ExitMonitor } from '../exits.js';
 import { Turns } from '../turns.js';
 
-/** Exit status of a node that has stopped on request, but whose handover has failed. */
-const HANDOVER_FAILED_STATUS = 69;
+/** The exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT or SIGTERM. */
+const STOP_STATUSES = [0, 69, 130, 143];
 const MAX_OUTPUT_LINES = 200;
 const READY_TIMEOUT_MS = 20_000;
 const STOP_TIMEOUT_MS = 5_000;
@@ -213,14 +213,13 @@ export class Program implements AsyncDisposable {
       };
       for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
     });
-    // The program exits with the allowed statuses only on request, for example after SIGTERM.
     const instance: Instance = {
       child,
       readyLine,
       exited,
       monitor,
       firstLine: this.lineCount,
-      allowedExits: new Set([0, HANDOVER_FAILED_STATUS]),
+      allowedExits: new Set(STOP_STATUSES),
     };
     child.once('error', (error) => this.recordLine((instance.spawnError = error).message)); // A `close` event follows.
     child.once('close', (status, signal) => {

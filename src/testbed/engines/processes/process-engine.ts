@@ -159,6 +159,12 @@ function buildMembershipFlags({ name, membership, addressOf }: NodeInit): readon
 /** Maximum time for a node to leave its cluster and exit after its drain, in milliseconds. */
 const LEAVE_TIMEOUT_MS = 3_000;
 
+/**
+ * The exit statuses that only a request to stop causes: after a graceful stop, after a failed handover, and after a
+ * second SIGINT or SIGTERM.
+ */
+const STOP_STATUSES: ReadonlySet<number | undefined> = new Set([0, HANDOVER_FAILED_STATUS, 130, 143]);
+
 /** The JSON object that `peerster node --ready` prints when it has started. */
 interface ReadyMessage {
   readonly gossipAddress: string;
@@ -208,8 +214,7 @@ class ProcessInstance extends RemoteInstance {
 
   /** Records a failure unless the status shows a requested stop, for example through the node's own UIPort. */
   private checkExit(exit: ProcessExit): void {
-    if (exit.status !== 0 && exit.status !== HANDOVER_FAILED_STATUS)
-      this.failure = nodeExitedError(this.init.name, exit).message;
+    if (!STOP_STATUSES.has(exit.status)) this.failure = nodeExitedError(this.init.name, exit).message;
   }
 
   end(): Promise<void> {
