@@ -29,7 +29,8 @@ export class ProcessHandle {
   readonly exited: Promise<ProcessExit>;
   private pid: number | undefined;
   private exit: ProcessExit | undefined;
-  private isEndExpected = false;
+  /** The latest signal with which this handle has ended the process. */
+  private endSignal: 'SIGTERM' | 'SIGKILL' | undefined;
   private invalidLine: { readonly reason: string; readonly line: OutputLine } | undefined;
   private readonly pendingReplies: Reply[] = [];
   private resolveReady: (line: string) => void = () => {};
@@ -90,7 +91,7 @@ export class ProcessHandle {
       const message = `${action} requires the POSIX signal ${signal}, which Windows does not have; use the emulated engine or WSL 2`;
       throw new PeersterError('UNSUPPORTED', message);
     }
-    if (signal === 'SIGTERM' || signal === 'SIGKILL') this.isEndExpected = true;
+    if (signal === 'SIGTERM' || signal === 'SIGKILL') this.endSignal = signal;
     await this.request({ kind: 'signal', id: this.id, signal });
   }
 
@@ -158,11 +159,21 @@ export class ProcessHandle {
     const { reason, line } = this.invalidLine ?? { reason: exit.reason, line: [] };
     const crash = this.invalidLine === undefined ? exit.crash : undefined;
     const lines = [exit.lines, line].flat();
-    this.exit = { ...exit, reason, crash, lines, isExpected: this.isEndExpected && this.invalidLine === undefined };
+    const isRequested =
+      this.endSignal === 'SIGKILL' || (this.endSignal === 'SIGTERM' && !hasCrashedWhileStopping(exit));
+    this.exit = { ...exit, reason, crash, lines, isExpected: isRequested && this.invalidLine === undefined };
     for (const reply of this.pendingReplies.splice(0)) reply(lines);
     this.rejectReady(new PeersterError('PROGRAM_FAILED', [reason, ...lines.map(({ text }) => text)].join(': ')));
     this.resolveExited(this.exit);
   }
+}
+
+/**
+ * Reports whether a program has crashed after SIGTERM. The status alone does not show a crash, because many signal
+ * handlers exit with status 1. With status 0 or 143, a stack trace in the output is from an error that the program survived.
+ */
+function hasCrashedWhileStopping({ crash, status, isKilled }: ProcessExit): boolean {
+  return isKilled === true || (crash !== undefined && status !== 0 && status !== 143);
 }
 
 /**

@@ -7,6 +7,21 @@ function simulateWindows(): void {
   onTestFinished(() => void vi.restoreAllMocks());
 }
 
+test.each([
+  ['SIGTERM', { status: undefined }, true],
+  ['SIGTERM', { status: 1 }, true],
+  ['SIGTERM', { status: 143, crash: 'an error that the program survived' }, true],
+  ['SIGTERM', { status: 2, crash: 'nil pointer dereference' }, false],
+  ['SIGTERM', { status: undefined, crash: 'segmentation fault (SIGSEGV)' }, false],
+  ['SIGTERM', { status: undefined, isKilled: true }, false],
+  ['SIGKILL', { status: undefined }, true],
+] as const)('after %s, ProcessHandle takes the exit %o for a requested stop: %s', async (signal, exit, isExpected) => {
+  const handle = new ProcessHandle(1, () => {});
+  void handle.signal(signal);
+  handle.receive({ kind: 'ended', id: 1, reason: '', lines: [], ...exit });
+  expect((await handle.exited).isExpected).toBe(isExpected);
+});
+
 describe('process control on Windows', () => {
   test.for(['SIGSTOP', 'SIGCONT', 'SIGTERM'] as const)('refuses to send %s and names POSIX', async (signal) => {
     const send = vi.fn<() => void>();
