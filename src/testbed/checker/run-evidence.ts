@@ -91,7 +91,7 @@ export class RunEvidence implements NetworkObserver {
     this.recordError(error);
   }
 
-  onLeaveFailed(node: number): void {
+  onLateCrash(node: number): void {
     this.recordExit(node);
   }
 

@@ -186,6 +186,8 @@ export interface Engine {
   reportCutPackets?(): void;
   /** Returns the reason why a node exited unexpectedly, or undefined if it is running or has stopped on request. */
   failureOf?(node: number): string | undefined;
+  /** The nodes on real sockets that a Shutdown call or a signal has stopped, even if they were restarted later. */
+  readonly stoppedOnRequest?: ReadonlySet<number>;
   /** Resolves when the observers have been notified of the processes that have already begun to exit. */
   awaitPendingExits?(): Promise<void>;
   /** Stops all nodes within 2 s and removes all temporary resources. Attached nodes are detached instead of stopped. */

@@ -54,8 +54,11 @@ export interface NetworkObserver {
   onNodeChange?(at: number, node: number, change: NodeStateChange): void;
   /** Called if the process of a node on real sockets exits or hangs before it is ready. The node's state does not change. */
   onStartFailed?(node: number, error: PeersterError): void;
-  /** Called if a removed node on real sockets crashes while it leaves its cluster. `Engine.failureOf` has the reason. */
-  onLeaveFailed?(node: number): void;
+  /**
+   * Called if a node on real sockets crashes although it no longer counts as running, for example while it leaves its
+   * cluster after its removal. `Engine.failureOf` has the reason.
+   */
+  onLateCrash?(node: number): void;
   /** `stillCarries` is true if a link went down only because both nodes dropped each other, so datagrams still pass. */
   onLinkChange?(at: number, a: number, b: number, isUp: boolean, stillCarries?: boolean): void;
   /**
@@ -147,8 +150,8 @@ export class NetworkObservers {
     this.notifyListeners();
   }
 
-  onLeaveFailed(node: number): void {
-    for (const observer of this.observers) observer.onLeaveFailed?.(node);
+  onLateCrash(node: number): void {
+    for (const observer of this.observers) observer.onLateCrash?.(node);
   }
 
   onStartFailed(node: number, error: PeersterError): void {

@@ -6,6 +6,7 @@ import { Random } from '../../core/protocol/random.js';
 import type { MessageRequest } from '../../node/control/node-control.js';
 import type { Engine } from '../engines/engine.js';
 import type { Time } from '../engines/time.js';
+import { catchError } from '../scenario/catch-error.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
 import { checkLinksCanChange } from '../scenario/membership.js';
@@ -37,6 +38,11 @@ export class TimelineExecutor {
   pending = 0;
   /** Number of messages that have been submitted to nodes. */
   submittedCount = 0;
+  /**
+   * Whether an action does nothing if its node has stopped on request, like a workload. Set this field only if no harness
+   * controls the network. A harness that stops a node is itself at fault for the actions that become impossible.
+   */
+  skipsStoppedNodes = false;
   /** Nodes that are down because of a `crash` action. */
   private readonly downByTimeline = new Set<number>();
   private readonly cancellations: (() => void)[] = [];
@@ -139,24 +145,14 @@ export class TimelineExecutor {
   }
 
   /**
-   * Schedules a scenario's timeline. Nodes that have exited unexpectedly are treated as up during validation, because
-   * the scenario's author could not have anticipated the exits.
+   * Schedules a scenario's timeline. Nodes that are down without a `crash` action are treated as up during validation,
+   * because the scenario's author could not have anticipated their exits.
    */
   *scheduleScenario(entries: readonly TimelineEntry[], startTime: number): Incremental<void> {
     const initial = currentNetworkState(this.engine, this.faults);
     const state = (name: string) =>
       initial.state(name) === 'down' && this.hasExited(this.find(name)) ? 'up' : initial.state(name);
     yield* this.scheduleIncrementally(entries, startTime, { ...initial, state });
-  }
-
-  /**
-   * Returns the nodes that exited unexpectedly, that is, nodes that are down but were not crashed by the timeline.
-   * Built-in emulated nodes are excluded, because only injected disk faults can stop them.
-   */
-  exitedNodes(): readonly number[] {
-    const { engine } = this;
-    const mayFail = (node: number): boolean => engine.kind !== 'emulated' || engine.externalNode?.(node) !== undefined;
-    return [...engine.names.keys()].filter((node) => this.hasExited(node) && mayFail(node));
   }
 
   private hasExited(node: number): boolean {
@@ -246,23 +242,48 @@ export class TimelineExecutor {
       case 'restart':
         return this.forEachNode(action.nodes, (node) => {
           this.downByTimeline.delete(node);
-          return engine.restart(node, action.memory);
+          return engine.restart(node, this.hasLostMemory(node) ? 'lost' : action.memory);
         });
       case 'crash':
         return this.forEachNode(action.nodes, (node) => {
           this.downByTimeline.add(node);
-          return engine.crash(node);
+          return this.unlessStopped(engine.crash(node), node);
         });
       case 'remove':
+        return this.forEachNode(action.nodes, (node) => this.unlessStopped(engine.remove(node)));
       case 'pause':
       case 'resume':
-        return this.forEachNode(action.nodes, (node) => engine[action.do](node));
+        return this.forEachNode(action.nodes, (node) => this.unlessStopped(engine[action.do](node), node));
       case 'link':
       case 'unlink':
-        return engine[action.do](this.find(action.ends[0]), this.find(action.ends[1]));
+        return this.unlessStopped(engine[action.do](this.find(action.ends[0]), this.find(action.ends[1])));
       case 'publish':
         return this.publish(this.find(action.from), action.text, 'request' in action ? action.request : undefined);
     }
+  }
+
+  /**
+   * Applies `skipsStoppedNodes` to a command. A node that is stopping but not down yet fails a command with CLOSED. If it
+   * turns out to have crashed, its exit fails the run.
+   *
+   * @param node The node that the command needs to be running, if any.
+   */
+  private unlessStopped<T>(command: Promise<T>, node?: number): Promise<T | undefined> {
+    if (!this.skipsStoppedNodes) return command;
+    const { engine } = this;
+    return command.catch((error: unknown) => {
+      const isStopping = error instanceof PeersterError && error.code === 'CLOSED';
+      const hasStopped = node !== undefined && engine.state(node) === 'down' && engine.failureOf?.(node) === undefined;
+      if (isStopping || (hasStopped && isNodeDown(error))) return undefined;
+      throw error;
+    });
+  }
+
+  /** Reports whether a stop on request has taken the memory that the timeline's own crash would have left to the node. */
+  private hasLostMemory(node: number): boolean {
+    const { engine } = this;
+    const wasStopped = this.skipsStoppedNodes && engine.stoppedOnRequest?.has(node) === true;
+    return wasStopped && catchError(() => engine.checkCanKeepState(node)) !== undefined;
   }
 
   /** Publishes a message. The action fails if the node is already down, but not if the node stops during the call. */
@@ -272,7 +293,7 @@ export class TimelineExecutor {
     const [wasUp, wasCrashed] = [engine.state(node) === 'up', downByTimeline.has(node)];
     this.submittedCount++;
     try {
-      await engine.publish(node, text, true, request);
+      await this.unlessStopped(engine.publish(node, text, true, request), node);
     } catch (error) {
       const hasStopped = wasUp || (!wasCrashed && downByTimeline.has(node));
       if (!hasStopped || !isNodeDown(error)) throw error;
@@ -300,7 +321,7 @@ export class TimelineExecutor {
     if (this.engine.find(node.name) === undefined) return added;
     return Promise.all([
       added,
-      ...neighbors.map((neighbor) => this.engine.link(this.find(node.name), this.find(neighbor))),
+      ...neighbors.map((neighbor) => this.unlessStopped(this.engine.link(this.find(node.name), this.find(neighbor)))),
     ]);
   }
 

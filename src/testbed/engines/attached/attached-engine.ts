@@ -25,6 +25,7 @@ import { checkAttachedFault, type LinkFault } from '../../scenario/faults/fault.
 import { faultsOfLink } from '../../scenario/faults/per-link-behavior.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import type { SocketAddress } from '../../scenario/programs/courses/course.js';
+import { cannotKeepStateError } from '../engine.js';
 import { toFaultMessage } from '../fault-messages.js';
 import { toNumericSettings } from '../numeric-settings.js';
 import { type EngineOptions, resolveNodeSettings } from '../options.js';
@@ -88,6 +89,11 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
 
   override failureOf(node: number): string | undefined {
     return this.losses.get(node)?.message;
+  }
+
+  override checkCanKeepState(node: number): void {
+    if (this.losses.has(node)) throw cannotKeepStateError(this.names[node] as string);
+    super.checkCanKeepState(node);
   }
 
   async awaitPendingExits(): Promise<void> {
@@ -158,6 +164,7 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
       onLost: (error) => {
         this.losses.set(node, error);
         this.endCallbacks.get(node)?.();
+        void this.slotOf(node).instance?.end(); // Fail the calls that are still waiting for the node.
       },
     });
   }

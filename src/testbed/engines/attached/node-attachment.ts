@@ -150,7 +150,8 @@ export class NodeAttachment {
       state: stringToEnum(NodeState, state),
       memory: stringToEnum(NodeMemory, memory),
     };
-    await this.service.client.setNodeState(request).catch((error: unknown) => {
+    await this.service.client.setNodeState(request).catch(async (error: unknown) => {
+      await this.awaitPendingLoss(); // If the node has just ended, the caller must be able to see whether it has crashed.
       throw this.toAttachmentError(error);
     });
     if (memory === 'lost') await this.awaitInstance(before + 1);

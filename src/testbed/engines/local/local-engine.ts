@@ -213,6 +213,7 @@ class LocalInstance implements NodeInstance {
   }
 
   async end(): Promise<void> {
+    this.control.closing.removeEventListener('abort', this.init.onEnd); // The engine would take this for a Shutdown call.
     this.control.close();
     await this.server?.close();
     await this.control.closed; // Wait until the data directory is released, because the next instance may need it.

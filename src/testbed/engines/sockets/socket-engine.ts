@@ -71,6 +71,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   protected readonly socketLinks: Links;
   protected readonly directories: NodeDirectories;
   readonly names: string[] = [];
+  readonly stoppedOnRequest = new Set<number>();
   /** Node indexes by name. Indexes and names are never reused. */
   private readonly indexes = new Map<string, number>();
   readonly peerLinks: SocketPeers;
@@ -177,7 +178,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       // observers still consider the node to be running.
       if (isGraceful) this.reportChange(node, 'removed');
       const left = isGraceful ? await Promise.allSettled([slot.instance?.leave?.()]) : [];
-      if (isGraceful && this.failureOf(node) !== undefined) this.observers.onLeaveFailed(node);
+      if (isGraceful && this.failureOf(node) !== undefined) this.observers.onLateCrash(node);
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled(
         [...slot.neighbors].map((other) => this.peerLinks.closeLink(node, other)),
@@ -198,8 +199,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       slot.checkState('up', 'paused');
       slot.state = 'down';
       this.socketLinks.attach(node, undefined);
-      await slot.instance?.crash();
-      this.reportChange(node, 'crashed');
+      try {
+        await slot.instance?.crash();
+      } finally {
+        // The call fails if an attached node has just ended, and that node is down too.
+        this.reportChange(node, 'crashed');
+      }
     });
   }
 
@@ -508,10 +513,14 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     };
   }
 
-  /** Handles the exit of an instance. An exit that the engine did not cause is reported as a crash. */
+  /** Handles the exit of an instance. Observers see an exit that the engine did not cause as the change `crashed`. */
   private onEnd(node: number, slot: NodeSlot, instance: number): void {
-    const isExpected = slot.instanceCount !== instance + 1 || (slot.state !== 'up' && slot.state !== 'paused');
-    if (isExpected || this.closing !== undefined) return;
+    if (slot.instanceCount !== instance + 1 || slot.state === 'removed' || this.closing !== undefined) return;
+    // `crash` ends an instance that cannot recover. Other instances outlive the crash, and can still stop or fail.
+    if (slot.state === 'down' && slot.instance?.recover === undefined) return;
+    if (this.failureOf(node) === undefined) this.stoppedOnRequest.add(node);
+    else if (slot.state === 'down') this.observers.onLateCrash(node);
+    if (slot.state === 'down') return;
     slot.state = 'down';
     this.socketLinks.attach(node, undefined);
     this.reportChange(node, 'crashed');
