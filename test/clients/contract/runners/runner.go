@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
+	"maps"
 	"os"
 	"runtime"
 	"strings"
@@ -167,13 +168,10 @@ func (target *client) awaitVector(ctx context.Context, c command) error {
 	if err != nil {
 		return err
 	}
-	var decoded peerster.VersionVector
-	encoded, _ := json.Marshal(vector)
-	if err := json.Unmarshal(encoded, &decoded); err != nil {
-		return err
-	}
+	vector = maps.Clone(vector)
+	runtime.GC()
 	timeout, _ := time.ParseDuration(c.Timeout + "ms")
-	return target.node.AwaitRumors(ctx, decoded, peerster.WithTimeout(timeout))
+	return target.node.AwaitRumors(ctx, vector, peerster.WithTimeout(timeout))
 }
 
 func (target *client) watch(ctx context.Context, c command) error {
