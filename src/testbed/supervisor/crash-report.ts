@@ -108,7 +108,7 @@ const MAX_CAUSE_CHARS = 160;
  * Maximum time between the start of a crash report and the program's last output, in milliseconds. An older report
  * describes an error that the program survived.
  */
-const MAX_REPORT_AGE_MS = 2_000;
+export const MAX_REPORT_AGE_MS = 2_000;
 
 interface Crash {
   /** The error and its location, for example `nil pointer dereference at main.go:133`. */

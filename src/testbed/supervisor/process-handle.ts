@@ -8,7 +8,7 @@ import { parseLine } from '../../node/logging/line-reader.js';
 import { SYSTEM_CLOCK } from '../../system/system-clock.js';
 import { escapeInvisible } from '../../text/escape.js';
 import { ClientQueue } from './client-queue.js';
-import { excerptOutput, OMISSION_MARKER } from './crash-report.js';
+import { excerptOutput, MAX_REPORT_AGE_MS, OMISSION_MARKER } from './crash-report.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
 import { isExiting } from './usage-watch.js';
@@ -29,8 +29,8 @@ export class ProcessHandle {
   readonly exited: Promise<ProcessExit>;
   private pid: number | undefined;
   private exit: ProcessExit | undefined;
-  /** The latest signal with which this handle has ended the process. */
-  private endSignal: 'SIGTERM' | 'SIGKILL' | undefined;
+  /** The latest signal with which this handle has ended the process, and its time in milliseconds since the Unix epoch. */
+  private endRequest: { readonly signal: 'SIGTERM' | 'SIGKILL'; readonly wall: number } | undefined;
   private invalidLine: { readonly reason: string; readonly line: OutputLine } | undefined;
   private readonly pendingReplies: Reply[] = [];
   private resolveReady: (line: string) => void = () => {};
@@ -91,7 +91,7 @@ export class ProcessHandle {
       const message = `${action} requires the POSIX signal ${signal}, which Windows does not have; use the emulated engine or WSL 2`;
       throw new PeersterError('UNSUPPORTED', message);
     }
-    if (signal === 'SIGTERM' || signal === 'SIGKILL') this.endSignal = signal;
+    if (signal === 'SIGTERM' || signal === 'SIGKILL') this.endRequest = { signal, wall: Date.now() };
     await this.request({ kind: 'signal', id: this.id, signal });
   }
 
@@ -159,8 +159,9 @@ export class ProcessHandle {
     const { reason, line } = this.invalidLine ?? { reason: exit.reason, line: [] };
     const crash = this.invalidLine === undefined ? exit.crash : undefined;
     const lines = [exit.lines, line].flat();
+    const { endRequest } = this;
     const isRequested =
-      this.endSignal === 'SIGKILL' || (this.endSignal === 'SIGTERM' && !hasCrashedWhileStopping(exit));
+      endRequest !== undefined && (endRequest.signal === 'SIGKILL' || !hasCrashedWhileStopping(exit, endRequest.wall));
     this.exit = { ...exit, reason, crash, lines, isExpected: isRequested && this.invalidLine === undefined };
     for (const reply of this.pendingReplies.splice(0)) reply(lines);
     this.rejectReady(new PeersterError('PROGRAM_FAILED', [reason, ...lines.map(({ text }) => text)].join(': ')));
@@ -170,10 +171,13 @@ export class ProcessHandle {
 
 /**
  * Reports whether a program has crashed after SIGTERM. The status alone does not show a crash, because many signal
- * handlers exit with status 1. With status 0 or 143, a stack trace in the output is from an error that the program survived.
+ * handlers exit with status 1. A stack trace at the end of the output is from an error that the program survived if the
+ * status is 0 or 143, or if the output had ended well before the signal.
  */
-function hasCrashedWhileStopping({ crash, status, isKilled }: ProcessExit): boolean {
-  return isKilled === true || (crash !== undefined && status !== 0 && status !== 143);
+function hasCrashedWhileStopping({ crash, status, isKilled, lines }: ProcessExit, signaledAt: number): boolean {
+  if (status === undefined) return isKilled === true || crash !== undefined;
+  const isOutputRecent = lines.some(({ wall }) => wall >= signaledAt - MAX_REPORT_AGE_MS);
+  return crash !== undefined && isOutputRecent && status !== 0 && status !== 143;
 }
 
 /**

@@ -11,6 +11,7 @@ test.each([
   ['SIGTERM', { status: undefined }, true],
   ['SIGTERM', { status: 1 }, true],
   ['SIGTERM', { status: 143, crash: 'an error that the program survived' }, true],
+  ['SIGTERM', { status: 1, crash: 'an error that the program survived', lines: [{ wall: 0, text: 'old' }] }, true],
   ['SIGTERM', { status: 2, crash: 'nil pointer dereference' }, false],
   ['SIGTERM', { status: undefined, crash: 'segmentation fault (SIGSEGV)' }, false],
   ['SIGTERM', { status: undefined, isKilled: true }, false],
@@ -18,7 +19,7 @@ test.each([
 ] as const)('after %s, ProcessHandle takes the exit %o for a requested stop: %s', async (signal, exit, isExpected) => {
   const handle = new ProcessHandle(1, () => {});
   void handle.signal(signal);
-  handle.receive({ kind: 'ended', id: 1, reason: '', lines: [], ...exit });
+  handle.receive({ kind: 'ended', id: 1, reason: '', lines: [{ wall: Date.now(), text: 'new' }], ...exit });
   expect((await handle.exited).isExpected).toBe(isExpected);
 });
 
