@@ -116,8 +116,8 @@ func (n *Node) restartProcess(ctx context.Context) error {
 // You can call ExpectExit before or after the exit, and it lasts across restarts. Kill, Restart, Shutdown and injected
 // faults do not need it. On a network's node "*", it applies to all nodes and to their server.
 //
-// In a subtest that shares the node, the call applies to the exits from that subtest's first use of the node or its network
-// until another test uses it.
+// In a subtest that shares the node, the call applies only to that subtest. Its effect begins with the subtest's
+// first use of the node or its network, and ends with the first use by another test after the subtest's last use.
 func (n *Node) ExpectExit() { config.OnExitExpected(n) }
 
 func init() {

@@ -228,7 +228,8 @@ class NodeRunner {
     if (!isFirst) return;
     this.web = await this.serveWebUi(server);
     // If route rumors are enabled, wait until the node can publish, so that its first route rumor is sent before the
-    // node reports that it is ready. `ready` rejects only if the node is closing.
+    // node reports that it is ready. Only a node whose earlier rumors are returning sends that rumor later. `ready`
+    // rejects only if the node is closing.
     if (options.settings.routeRumorInterval !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.outputs.beforeReady?.();
     this.announce(node, server, metrics);

@@ -301,8 +301,8 @@ interface Issuer {
 
 /**
  * Publishes periodic route rumors, from which other nodes learn a route to this node (docs/reference/protocol.md, R2).
- * The node publishes the first route rumor at startup. The periodic timer starts when the first packet arrives from a
- * peer.
+ * The node publishes the first route rumor at startup, unless the mode delays it. The periodic timer starts when the
+ * first packet arrives from a peer.
  */
 export class RouteRumorTimer implements Timer {
   private isAwaitingFirstPacket = true;
