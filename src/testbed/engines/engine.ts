@@ -186,7 +186,7 @@ export interface Engine {
   reportCutPackets?(): void;
   /** Returns the reason why a node exited unexpectedly, or undefined if it is running or has stopped on request. */
   failureOf?(node: number): string | undefined;
-  /** The nodes on real sockets that a Shutdown call or a signal has stopped, even if they were restarted later. */
+  /** The nodes on real sockets that a Shutdown call or a signal has stopped or is stopping, even if restarted later. */
   readonly stoppedOnRequest?: ReadonlySet<number>;
   /** Resolves when the observers have been notified of the processes that have already begun to exit. */
   awaitPendingExits?(): Promise<void>;

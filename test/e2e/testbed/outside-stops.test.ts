@@ -65,6 +65,13 @@ timeline: [{ at: 400 ms, publish: { from: n2, text: skipped } }, { at: 400 ms, u
     expect(result).toMatchObject({ failures: [], remark: STOPPED.remark });
     expect(result.scheduleProblems).toBeUndefined();
   });
+
+  test('names a node that has refused messages, even if its handover outlasts the run', async () => {
+    const { network } = await open(engine, 'links: { loss: 100% }\nend: 1 s');
+    await network.engine.publish(N2, 'unconfirmed');
+    void shutDown(network.engine).catch(String);
+    expect((await network.run()).result).toMatchObject({ remark: STOPPED.remark });
+  });
 });
 
 test.each([
@@ -121,7 +128,8 @@ describe.each(['processes', 'attached'] as const)('a signal to a node of the %s 
     const { network, pid } = await open(engine, `timeline:${ACTIONS}`);
     const running = network.run();
     process.kill(pid, 'SIGKILL');
-    expect((await running).result).toMatchObject({ outcome: 'FAIL', failures: [expect.stringContaining('n2')] });
+    const { result } = await running;
+    expect(result).toMatchObject({ outcome: 'FAIL', failures: [expect.stringContaining('n2')], remark: undefined });
   });
 });
 

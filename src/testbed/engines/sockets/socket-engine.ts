@@ -296,8 +296,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       await this.subscribed;
       await this.waitForFaults();
       const explain = (error: unknown): never => {
+        if (instance.external !== undefined) throw error;
         // If a built-in node stops during the call, the error describes only a symptom, such as a lost connection.
-        if (instance.external === undefined) slot.checkState('up');
+        slot.checkState('up');
+        // A stopping node refuses messages throughout its handover, which can outlast a run.
+        if (slot.instance === instance && error instanceof PeersterError && error.code === 'CLOSED')
+          this.stoppedOnRequest.add(node);
         throw error;
       };
       return { id: publish(instance).catch(explain) };
@@ -519,7 +523,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     // `crash` ends an instance that cannot recover. Other instances outlive the crash, and can still stop or fail.
     if (slot.state === 'down' && slot.instance?.recover === undefined) return;
     if (this.failureOf(node) === undefined) this.stoppedOnRequest.add(node);
-    else if (slot.state === 'down') this.observers.onLateCrash(node);
+    else {
+      this.stoppedOnRequest.delete(node); // A node that is dying refuses messages too.
+      if (slot.state === 'down') this.observers.onLateCrash(node);
+    }
     if (slot.state === 'down') return;
     slot.state = 'down';
     this.socketLinks.attach(node, undefined);
