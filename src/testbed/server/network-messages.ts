@@ -5,6 +5,7 @@ import { toDuration, toTimestamp } from '../../../clients/typescript/src/duratio
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { stringToEnum } from '../../api/messages/enums.js';
+import { fitRequestId } from '../../api/server/idempotency-cache.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
@@ -165,7 +166,8 @@ function readReplayAction(
   if (command?.$case !== 'publish' || command.value.request === undefined || !engine.time.isVirtual)
     return readAction(engine, command, random);
   const { node, text, request } = command.value;
-  const { requestId, index, count, fingerprint } = request;
+  const { index, count, fingerprint } = request;
+  const requestId = fitRequestId(request.requestId);
   if (requestId === '' || requestId.length > LIMITS.requestIdLength)
     throw invalidRequest(`the ID of a recorded request must have 1 to ${LIMITS.requestIdLength} characters`);
   if (index < 0 || index >= count)

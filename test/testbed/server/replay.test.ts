@@ -161,6 +161,14 @@ test('a timeline refuses a recorded request outside a replay, and a replay refus
     expect(await run(fields, true)).toMatchObject({ reason: 'INVALID_REQUEST' });
 });
 
+test('the limit on the ID of a recorded request counts characters', async () => {
+  const { networks } = await startTestNetwork('line', 2);
+  const value = { node: 'n1', text: 'a', request: { requestId: '😀'.repeat(128), count: 1 } };
+  await networks.runTimeline({ entries: [{ action: { $case: 'publish', value } }], deferValidation: true });
+  await networks.advance({ duration: toDuration(1_000) });
+  expect((await networks.listRumors({})).rumors).toHaveLength(1);
+});
+
 test.each([0, 0.3, 1])('a replay reproduces the wait of a restarted publisher at a loss rate of %d', async (loss) => {
   const { networks, node } = await startTestNetwork('ring', 4, { digest: true, defaultJitter: true });
   await node('n1').sendMessage({ text: 'before' });
