@@ -42,6 +42,8 @@ interface Stop {
   isLast: boolean;
   /** The logs on which the stop may rely, because their nodes have run during the stop without stopping themselves. */
   readonly keepers: Set<Log>;
+  /** The logs of restarted keepers as they were at the crash. They count while their last reports may be in transit. */
+  readonly crashedKeepers: Log[];
 }
 
 export class StopChecker {
@@ -61,14 +63,11 @@ export class StopChecker {
     private readonly report: Report,
   ) {}
 
-  /**
-   * Preserves a crashed keeper's log as it was, before `Oracle.onStarted` removes the entries that a power failure has
-   * lost. Its report about them may still be on its way, as may the report of a keeper that has lost its whole log.
-   */
+  /** Call this method before `Oracle.onStarted`, which removes the entries that a power failure has lost. */
   onStarting(node: number): void {
-    for (const { keepers } of this.stops.values())
-      for (const log of [...keepers])
-        if (log === this.oracle.logOf(node)) keepers.add({ ...log, entries: [...log.entries] });
+    const log = this.oracle.logOf(node);
+    for (const { keepers, crashedKeepers } of this.stops.values())
+      if (keepers.has(log)) crashedKeepers.push({ ...log, entries: [...log.entries] });
   }
 
   /** Call this method after `Oracle.onStarted`. */
@@ -95,6 +94,7 @@ export class StopChecker {
       savedCount: this.countSaved(node),
       isLast: this.hasSeenAllPeersStop(node),
       keepers: new Set(oracle.allLogs.filter(isKeeper)),
+      crashedKeepers: [],
     };
     this.stops.set(node, stop);
     this.latest.set(node, stop);
@@ -135,13 +135,16 @@ export class StopChecker {
 
   /** Checks that a stop does not understate the messages that no keeper has. */
   private checkCounts(
-    { node, keepers }: Stop,
+    { node, keepers, crashedKeepers }: Stop,
     outcome: DrainReport,
     copies: readonly Copy[],
     privateCount: number,
   ): void {
-    const { oracle, report } = this;
-    const logs = [...keepers];
+    const { network, oracle, report } = this;
+    const logs = [
+      ...keepers,
+      ...crashedKeepers.filter(({ crashedAt = 0 }) => crashedAt >= network.now - MAX_TRANSIT_MS),
+    ];
     // A neighbor that restarts after retention has deleted its gaps no longer announces them (X31).
     const deleted = logs.map((log) => ({ ...log, entries: log.entries.slice(0, log.evictedCount) }));
     const stranded = copies
