@@ -313,7 +313,7 @@ export class RouteRumorTimer implements Timer {
     private readonly intervalMs: number,
     private readonly issuer: Issuer,
     /** See `Mode.routeRumorsResumeAt`. */
-    private readonly mode: { readonly routeRumorsResumeAt?: number },
+    private readonly mode: { readonly routeRumorsResumeAt?: number | undefined },
   ) {}
 
   onPacketReceived(): void {

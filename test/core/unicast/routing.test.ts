@@ -218,10 +218,15 @@ describe('publishing route rumors', () => {
     expect(node.takePackets('routeRumor')).toEqual([]);
   });
 
-  test('in the course mode, route rumors wait about 30 s at most for earlier rumors that a peer has reported', () => {
-    const node = new CourseHarness({ peers: [a, b], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
-    node.receive(a, courseVector()).receive(b, courseVector('Me', 9));
-    expect([0, 29_999, 2_001].map((ms) => node.wait(ms).node.nextId('Me'))).toEqual([2, 2, 3]);
+  test.each([
+    { outcome: 'a restarted node delays its route rumors for at most 30 s', earlier: [routeRumor('Me', 1)], at: 30 },
+    { outcome: 'a new node does not delay its route rumors', earlier: [], at: 5 },
+  ])('in the course mode, $outcome while messages keep arriving', ({ earlier, at }) => {
+    const node = new CourseHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
+    node.receive(a, ...earlier, courseVector('Me', 1 + earlier.length));
+    let seconds = 0;
+    while (node.node.nextId('Me') === 2 && seconds < 60) node.receive(a, rumor('Ann', ++seconds, 'x')).wait(1_000);
+    expect(seconds).toBe(at);
   });
 
   test('a node in simple broadcast mode sends no route rumors', () => {
