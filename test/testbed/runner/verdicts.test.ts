@@ -144,7 +144,7 @@ const SEQUELS: Record<TimelineAction['do'] | keyof typeof CHURN_KINDS | EndCondi
   },
   add: {
     actions: ['add: { name: n5, neighbors: n3 }'],
-    call: (hosted) => commands.addNodes(hosted, [NewNode.create({ neighbors: ['n3'] })], hosted.programs),
+    call: (hosted) => commands.addNewNodes(hosted, [NewNode.create({ neighbors: ['n3'] })], hosted.programs),
     startsNode: true,
   },
   link: {
