@@ -43,7 +43,7 @@ export function addNodes(
  * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING, MISSING_SCOPE or
  * MEMORY_BUDGET_EXCEEDED before adding any node.
  */
-function addNewNodes(
+export function addNewNodes(
   hosted: HostedNetwork,
   requests: readonly api.NewNode[],
   policy: ProgramPolicy,

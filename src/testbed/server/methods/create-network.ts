@@ -58,7 +58,7 @@ import type { NetworkRegistry } from '../network-registry.js';
 import { checkRadioRange } from '../radio.js';
 import { RunEnd, readEndTime } from '../run-end.js';
 import type { ScenarioWithFiles } from '../uploaded-strategies.js';
-import { addLinks, addNodes, readScenarioNode } from './commands.js';
+import { addLinks, addNewNodes, readScenarioNode } from './commands.js';
 import { measureReport } from './queries.js';
 
 /**
@@ -546,9 +546,9 @@ async function addRequestedNodes(
 ): Promise<void> {
   const inTopology = nodes.filter(({ name }) => hosted.engine.find(name) !== undefined);
   const configured = new Map(inTopology.map((node) => [node.name, node]));
-  // A second entry for a node counts as an additional node, so that `addNodes` rejects its name.
+  // A second entry for a node counts as an additional node, so that `addNewNodes` rejects its name.
   const extras = nodes.filter((node) => configured.get(node.name) !== node);
-  if (extras.length > 0) await addNodes(hosted, extras, policy);
+  if (extras.length > 0) await addNewNodes(hosted, extras, policy);
   const links = inTopology.flatMap(({ name: a, neighbors }) => neighbors.map((b) => ({ a, b })));
   if (links.length > 0) await addLinks(hosted, links);
 }
