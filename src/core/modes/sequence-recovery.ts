@@ -15,10 +15,11 @@
 //    | the wait ends          |                    |<--- rumors 1 to 3 -----|
 //    |---- rumor 4 "new" ---->|                    |---- rumor 4 "mine" --->|
 //
-// The state consists of two flags. Each is set once, and either can be set first:
+// The state consists of two flags, and either can be set first:
 //
 //   isSettled     The startup wait has ended, so the node may assign IDs. Set by a Status that shows no missing earlier
 //                 rumors (`onStatus`), or by the timer (`fire`). Set from the start without peers or a timeout.
+//                 Without peers, the wait takes place when the first peer is added (`onFirstPeer`).
 //   isConfirmed   The node will not republish anymore, so a forged rumor in its name cannot duplicate its messages.
 //                 Set by a trusted peer's Status that rules out a conflict (`mayConfirm`), or by `republish`.
 //
@@ -80,6 +81,8 @@ export class SequenceRecovery implements IdRecovery, Timer {
   /** The node's start, or the end of the extra time that `onHistoryMissing` has granted. See `fire`, `extendWait`. */
   private waitBaseAt: number;
   private hasAwaitedHistory = false;
+  /** Whether `onFirstPeer` has started the wait. The node has then published its first route rumor already. */
+  private isWaitLate = false;
   /** The trusted peer that last reported earlier rumors that this node is missing. */
   private reporter: Peer | undefined;
   private reporterQueriedAt = Number.NEGATIVE_INFINITY;
@@ -127,6 +130,21 @@ export class SequenceRecovery implements IdRecovery, Timer {
   /** Returns whether a trusted peer or the data directory has shown that an ID was used before this node started. */
   wasUsed(id: number): boolean {
     return id < this.trustedNextId;
+  }
+
+  /**
+   * Starts the wait of a node that had no peer to wait for. A client's `restart` adds the peers only after the start, and
+   * its next message would race with their responses.
+   */
+  onFirstPeer(): void {
+    const { context, settings } = this.parts;
+    // The peer may have added this node first. Its Status would have ended the wait unless it showed earlier rumors.
+    const isAnswered = this.unconfirmedUntil !== undefined && !this.isBehindClaim;
+    if (!this.isSettled || isAnswered || settings.idRecoveryTimeout === 0) return;
+    this.isSettled = false;
+    this.isWaitLate = true;
+    this.waitBaseAt = context.now;
+    context.timers.arm(this, context.now + settings.idRecoveryTimeout);
   }
 
   // Learning from Statuses.
@@ -275,7 +293,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
     this.scheduleRepublishing(this.unconfirmed);
   }
 
-  /** Records an ID that this node has just assigned. */
+  /** Records an ID that this node has just assigned to a message. */
   onIssued(id: number): void {
     if (this.isConfirmed) return;
     // After the time for reports, a new ID is not tracked unless it is known to be in use. That happens if a peer has
@@ -334,7 +352,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
     // The data directory shows that these IDs were used, even if no peer has returned their rumors.
     this.parts.rumors.skipOwnIds(this.restoredNextId);
     this.parts.context.timers.disarm(this);
-    this.publisher.onSettled();
+    if (!this.isWaitLate) this.publisher.onSettled();
   }
 
   // Republishing.

@@ -69,6 +69,28 @@ test('a restarted node does not republish an old message that replaced a route r
   expect(node.log).toEqual(['Me 2 mine', 'Me 1 earlier', 'Me 3 mine']);
 });
 
+describe('a node that starts with a route rumor and gets its first peer later', () => {
+  const linkedNode = () => {
+    const node = new CourseHarness({ settings: { idRecoveryTimeout: 200, coin: 0, routeRumorInterval: 60_000 } });
+    node.wait(10_000).run((core) => core.addPeer(a));
+    return node;
+  };
+
+  test('waits for its earlier rumors, and then publishes a message once', () => {
+    const node = linkedNode();
+    expect(node.takePackets('status')).toMatchObject([{ packet: { want: [want('Me', 2)] }, to: a }]);
+    expect(node.receive(a, rumor('Me', 2, 'x'), rumor('Me', 3, 'y')).node.isSettled).toBe(false);
+    expect(node.receive(a, courseVector('Me', 4)).node.isSettled).toBe(true);
+    expect(node.publish('mine').wait(1_000).log).toEqual(['Me 2 x', 'Me 3 y', 'Me 4 mine']);
+  });
+
+  test('waits at most idRecoveryTimeout, and publishes no second route rumor', () => {
+    const node = linkedNode();
+    expect([199, 1].map((ms) => node.wait(ms).node.isSettled)).toEqual([false, true]);
+    expect(node.publish('mine').log).toEqual(['Me 2 mine']);
+  });
+});
+
 test('a restarted node does not republish an old message whose ID lies between the IDs of two new messages', () => {
   const node = recoveringNode().wait(200).publish('mine');
   node
