@@ -1,7 +1,7 @@
 // The implementation of NodeService for one node. Most handlers are in the `methods` directory.
 
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
-import { checkDrainReport } from '../node/control/drain-report.js';
+import { checkDrainReport, describeRemainingMessages, mayHaveLostMessages } from '../node/control/drain-report.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import { forceLeave, updateTags } from '../node/control/membership.js';
 import { getScope } from './access/scope.js';
@@ -75,5 +75,6 @@ async function shutdown({ control }: ServiceContext): Promise<ShutdownResponse> 
   if (control.clock.isVirtual) await control.leave();
   else setImmediate(() => void control.leave());
   checkDrainReport(report);
-  return {};
+  if (report === undefined || !mayHaveLostMessages(report)) return { notes: [] };
+  return { notes: [`node "${control.query(({ name }) => name)}" ${describeRemainingMessages(report)}`] };
 }

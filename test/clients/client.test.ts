@@ -228,6 +228,20 @@ describe('Network and Node', () => {
     await expect(download.file()).rejects.toThrow('leaving an earlier loop closed the stream');
   });
 
+  test('Node.shutdown warns only if it gives up a message', async () => {
+    const warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const network = await openNetwork({ nodes: 3, topology: 'complete' });
+    const sender = network.node('n1');
+    await sender.send('delivered', { destination: 'n2', minReplicas: 2 });
+    await network.node('n2').shutdown();
+    expect(warn).not.toHaveBeenCalled();
+    await sender.send('parked', { destination: 'n2' });
+    await network.advance(30_000);
+    await sender.shutdown();
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('peerster: node "n1" stopped with 1 message that')]]);
+  });
+
   test('Node.messages returns the messages from all pages', async () => {
     const pages = new Map([
       ['', { messages: [{ text: 'one' }], nextPageToken: 'second' }],

@@ -190,6 +190,26 @@ func TestNotesGoToTestLog(t *testing.T) {
 	}
 }
 
+func TestShutdownWarnsAboutParkedMessages(t *testing.T) {
+	t.Parallel()
+	ctx, failed := t.Context(), &failedTest{TB: t}
+	network := peerstertest.StartNetwork(failed, peerster.WithTopology("line", 2))
+	failed.logged.Reset() // With -v, the log starts with the seed.
+	sender := network.Node("n1")
+	_, err := sender.Send(ctx, "delivered", peerster.WithDestination("n2"), peerster.WithMinReplicas(2))
+	check(t, err)
+	_, err = network.Partition(ctx, []string{"n1"}, []string{"n2"})
+	check(t, err)
+	_, err = sender.Send(ctx, "parked", peerster.WithDestination("n2"))
+	check(t, err)
+	_, err = network.Advance(ctx, 30*time.Second)
+	check(t, err)
+	check(t, sender.Shutdown(ctx))
+	if logged := failed.end(); !strings.HasPrefix(logged, `peerster: node "n1" stopped with 1 message`) {
+		t.Errorf("got %q, want a note about the parked message", logged)
+	}
+}
+
 func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

@@ -7146,7 +7146,10 @@ func (*ShutdownRequest) Descriptor() ([]byte, []int) {
 
 // Response message for NodeService.Shutdown.
 type ShutdownResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A warning if the node has stopped with messages that may be lost, for example private messages that were parked for
+	// an unreachable destination. Clients should show these notes to the user.
+	Notes         []string `protobuf:"bytes,1,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7179,6 +7182,13 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *ShutdownResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
 }
 
 var File_peerster_v1_node_proto protoreflect.FileDescriptor
@@ -7628,8 +7638,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"bestEffortB\t\n" +
 	"\apayloadB\b\n" +
 	"\x06_epoch\"\x11\n" +
-	"\x0fShutdownRequest\"\x12\n" +
-	"\x10ShutdownResponse*\xc0\x01\n" +
+	"\x0fShutdownRequest\"(\n" +
+	"\x10ShutdownResponse\x12\x14\n" +
+	"\x05notes\x18\x01 \x03(\tR\x05notes*\xc0\x01\n" +
 	"\vMessageKind\x12\x1c\n" +
 	"\x18MESSAGE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12MESSAGE_KIND_RUMOR\x10\x01\x12\x17\n" +

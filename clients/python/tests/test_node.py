@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import threading
+import warnings
 from contextlib import closing
 from datetime import timedelta
 from pathlib import Path
@@ -259,4 +260,24 @@ def test_shutdown_of_an_isolated_node_succeeds_after_min_replicas(peerster_netwo
     network = peerster_network("ring", nodes=3, seed=1)
     network["n1"].send("hello", min_replicas=2)
     network.partition(["n1"], ["n2", "n3"])
-    network["n1"].shutdown()
+    with pytest.warns(UserWarning, match="lost unless another node has them"):
+        network["n1"].shutdown()
+
+
+@pytest.mark.parametrize(
+    "engine", ["emulated", *(pytest.param(e, marks=pytest.mark.extended) for e in ("local", "processes"))]
+)
+def test_shutdown_warns_about_parked_messages(peerster_network: StartNetwork, engine: Any) -> None:
+    network = peerster_network("line", nodes=3, engine=engine)
+    network["n1"].send("delivered", destination="n3", min_replicas=2)
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        network["n3"].shutdown()
+    with network["n1"].events("route_repair", timeout=30) as events:
+        network["n1"].send("parked", destination="n3")
+        if engine == "emulated":
+            network.advance(30)
+        next(event for event in events if event.reason == "parked")
+    with pytest.warns(UserWarning, match='node "n1" stopped with 1 message') as caught:
+        network["n1"].shutdown()
+    assert [each.filename for each in caught] == [__file__]

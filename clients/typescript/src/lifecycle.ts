@@ -1,6 +1,7 @@
 // Killing and restarting a node. A node's own API cannot do this, so `Node` delegates to whatever
 // runs the node: a network server, or the process that `startNode` started (testing/start.ts).
 
+import type { ShutdownResponse } from '../../../src/gen/peerster/v1/node.js';
 import {
   type DeepPartial,
   type NetworkNode,
@@ -35,7 +36,7 @@ export interface NodeLifecycle {
   /** Returns the node's gossip address after the restart. */
   restart(options: RestartOptions): Promise<string | undefined>;
   /** Replaces the plain Shutdown call if the client can also wait for the node's process to exit. */
-  shutdown?(options: CallOptions): Promise<void>;
+  shutdown?(options: CallOptions): Promise<ShutdownResponse>;
 }
 
 /** Lifecycle of a node that the client connected to but did not start. Every method fails with `UNSUPPORTED`. */

@@ -28,6 +28,7 @@ import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, restartNodes } from './lifecycle.js';
 import { type NetworkOptions, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
+import { warnAbout } from './notes.js';
 import {
   type CallOptions,
   MAX_RUMOR_ID,
@@ -616,11 +617,6 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     const [selectors, options] = splitArguments(args);
     return [{ network: this.name, nodes: requireNodes(...selectors) }, options] as const;
   }
-}
-
-/** Shows the server's notes, which report input that has no effect. */
-function warnAbout(notes: readonly string[]): void {
-  for (const note of notes) console.warn(`peerster: ${note}`);
 }
 
 /** Any number of faults or arrays of faults, optionally followed by an options object. */

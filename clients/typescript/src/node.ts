@@ -32,6 +32,7 @@ import { connectLazily } from './lazy-connection.js';
 import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
 import { type MemberUpdate, watchMemberUpdates } from './member-watch.js';
 import { readNodeVariables } from './node-variables.js';
+import { warnAbout } from './notes.js';
 import {
   type CallOptions,
   MAX_RUMOR_ID,
@@ -701,6 +702,7 @@ export class Node implements AsyncDisposable {
   /**
    * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. For a node from
    * `startNode`, it also waits for the process to exit. {@link Node.close} does not wait for a handover.
+   * If the stop succeeds although messages may be lost, such as parked private messages, it warns on the console.
    *
    * @throws {PeersterError} `HANDOVER_FAILED` if a message that was sent through this node is not on its disk, and no
    *   other node has ever confirmed it, unless this node is the last to stop. The acknowledgment may only be late, even
@@ -708,7 +710,8 @@ export class Node implements AsyncDisposable {
    *   send with `minReplicas: 2`, which waits for an acknowledgment.
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
-    await (this.lifecycle.shutdown?.(options) ?? this.rpc.shutdown({}, options));
+    const { notes } = await (this.lifecycle.shutdown?.(options) ?? this.rpc.shutdown({}, options));
+    warnAbout(notes);
   }
 
   /**

@@ -15,6 +15,11 @@ export function hasDrained(control: ReadonlyNodeControl): boolean {
  */
 export const HANDOVER_FAILED_STATUS = 69;
 
+/** Returns whether a graceful stop has given up messages that may be lost, and must therefore warn or fail. */
+export function mayHaveLostMessages(report: DrainReport): boolean {
+  return report.remainingMessages > report.messagesOnDisk && !report.isExpected;
+}
+
 /** Describes the messages that a graceful stop has not handed over. */
 export function describeRemainingMessages(report: DrainReport): string {
   const count = report.remainingMessages;

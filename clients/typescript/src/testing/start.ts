@@ -2,7 +2,7 @@
 
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeServiceClient } from '../../../../src/gen/peerster/v1/node.js';
+import type { NodeServiceClient, ShutdownResponse } from '../../../../src/gen/peerster/v1/node.js';
 import type { ServerConnection } from '../connect.js';
 import {
   asTransientError,
@@ -215,15 +215,17 @@ class ProcessLifecycle implements NodeLifecycle {
   }
 
   /** Takes no turn, so that `kill` can interrupt the handover. */
-  async shutdown(options: CallOptions): Promise<void> {
+  async shutdown(options: CallOptions): Promise<ShutdownResponse> {
     const { pid } = this.program;
     if (pid !== undefined) this.monitor.mayRestart = true;
     const awaitExit = async () => (this.program.pid === pid ? this.program.awaitExit() : undefined);
-    await this.rpc.shutdown({}, options).then(awaitExit, async (error: unknown) => {
+    const response = await this.rpc.shutdown({}, options).catch(async (error: unknown) => {
       // The node also stops after a failed handover.
       if (error instanceof PeersterError && error.reason === 'HANDOVER_FAILED') await awaitExit();
       throw error;
     });
+    await awaitExit();
+    return response;
   }
 
   close(): Promise<void> {

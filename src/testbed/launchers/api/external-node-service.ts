@@ -95,7 +95,7 @@ export function createExternalNodeService(
     watchEvents: (request, call) => watchEvents(context, request, call),
     shutdown: async () => {
       await node.terminate();
-      return {};
+      return { notes: [] };
     },
   };
 }

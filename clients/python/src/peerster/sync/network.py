@@ -9,11 +9,9 @@ removes or restarts nodes. The synchronous client also reloads it whenever ``nod
 from __future__ import annotations
 
 import copy
-import inspect
 import os
 import sys
-import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import timedelta
 from functools import partial
@@ -29,6 +27,7 @@ from peerster import _responses, models
 from peerster._creation import CreationKeywords, Topology, build_create_request, server_command, server_flags
 from peerster._credentials import Credentials, Directory, choose_credentials
 from peerster._fork import is_inherited
+from peerster._notes import warn_about
 from peerster._program import Process
 from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
@@ -494,7 +493,7 @@ class Network:
             raise ValueError("no fault is given: pass at least one, for example faults.loss(0.2)")
         request = to.build(pb.AddFaultsRequest, network=self.name, faults=faults)
         response = self._call(self.rpc.AddFaults, request)
-        _warn_about(response.notes)
+        warn_about(response.notes)
         return list(response.ids)
 
     def partition(self, *groups: Nodes, one_way: bool = False) -> str:
@@ -808,7 +807,7 @@ class Network:
         try:
             response = self._call(self.rpc.CreateNetwork, request, _START_TIMEOUT_SECONDS)
             self._bind(response.network.name, response.network.seed)
-            _warn_about(response.notes)
+            warn_about(response.notes)
         except BaseException:
             self.close()
             raise
@@ -832,12 +831,3 @@ class Network:
         self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
     ) -> Out:
         return call(method, request, self._metadata, timeout)
-
-
-def _warn_about(notes: Sequence[str]) -> None:
-    """Issues the server's notes as warnings at the user's call, because Python shows a warning once per location."""
-    frame, stacklevel = inspect.currentframe(), 1
-    while frame is not None and frame.f_globals.get("__name__", "").startswith(("peerster.", "pytest_peerster")):
-        frame, stacklevel = frame.f_back, stacklevel + 1
-    for note in notes:
-        warnings.warn(note, stacklevel=stacklevel)

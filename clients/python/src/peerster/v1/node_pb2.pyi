@@ -3583,8 +3583,18 @@ class ShutdownResponse(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
+    NOTES_FIELD_NUMBER: builtins.int
+    @property
+    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+        """A warning if the node has stopped with messages that may be lost, for example private messages that were parked for
+        an unreachable destination. Clients should show these notes to the user.
+        """
+
     def __init__(
         self,
+        *,
+        notes: collections.abc.Iterable[builtins.str] | None = ...,
     ) -> None: ...
+    def ClearField(self, field_name: typing.Literal["notes", b"notes"]) -> None: ...
 
 global___ShutdownResponse = ShutdownResponse
