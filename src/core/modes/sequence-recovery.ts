@@ -78,10 +78,12 @@ export class SequenceRecovery implements IdRecovery, Timer {
 
   // The startup wait.
 
+  /** Time that the node waits for a first response. */
+  private readonly responseTimeout: number;
   /** The node's start, or the end of the extra time that `onHistoryMissing` has granted. See `fire`, `extendWait`. */
   private waitBaseAt: number;
   private hasAwaitedHistory = false;
-  /** Whether `onFirstPeer` has started the wait. The node has then published its first route rumor already. */
+  /** Whether `onFirstPeer` has started the wait. The end of such a wait must not cause another route rumor. */
   private isWaitLate = false;
   /** The trusted peer that last reported earlier rumors that this node is missing. */
   private reporter: Peer | undefined;
@@ -112,9 +114,9 @@ export class SequenceRecovery implements IdRecovery, Timer {
     this.claimedNextId = this.trustedNextId = nextOwnId;
     this.progress = { nextId: this.nextId, at: context.now };
     // If the log is incomplete, for example because it is an old backup, only the peers can return the rest.
-    const timeout = this.isBehindClaim || mayHaveLostData ? this.longTimeout : settings.idRecoveryTimeout;
+    this.responseTimeout = this.isBehindClaim || mayHaveLostData ? this.longTimeout : settings.idRecoveryTimeout;
     if (this.isSettled) rumors.skipOwnIds(nextOwnId);
-    else context.timers.arm(this, context.now + timeout);
+    else context.timers.arm(this, context.now + this.responseTimeout);
   }
 
   /** Whether recovery has finished, so that this object can be discarded. */
@@ -144,7 +146,7 @@ export class SequenceRecovery implements IdRecovery, Timer {
     this.isSettled = false;
     this.isWaitLate = true;
     this.waitBaseAt = context.now;
-    context.timers.arm(this, context.now + settings.idRecoveryTimeout);
+    context.timers.arm(this, context.now + this.responseTimeout);
   }
 
   // Learning from Statuses.

@@ -200,6 +200,13 @@ describe('the rumor IDs of a restarted node in the course mode', () => {
     expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
   });
 
+  test('a node that may have lost data also waits 5 s for a first peer that is added later', () => {
+    const storage = new FakeDurableLog({ mayHaveLostData: true });
+    const node = new CourseHarness({ storage, settings: { idRecoveryTimeout: 200 } }).wait(10_000);
+    node.run((core) => core.addPeer(a));
+    expect([4_900, 100].map((ms) => node.wait(ms).node.isSettled)).toEqual([false, true]);
+  });
+
   test("a node notifies its persistent log when a received rumor collides with one of the node's own rumor IDs", () => {
     const log = new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'mine')] });
     open(log).receive(a, rumor('Me', 1, 'other'));
