@@ -51,6 +51,8 @@ export class NodeSession {
   private readonly refreshFailure = signal('');
   /** The run of the node that the user has shut down from this page. See `runOf`. */
   private readonly stoppedRun = signal<number | undefined>(undefined);
+  /** The warnings of that stop. */
+  private stopNotes: readonly string[] = [];
   /** Whether the user has shut the node down, and the node has not been started again. */
   readonly isShutDown = computed(() => {
     const status = this.status.value;
@@ -58,7 +60,8 @@ export class NodeSession {
   });
   /** The state of the connection, which is `live` only if both the messages and the status are current. */
   readonly state = computed((): ConnectionState => {
-    if (this.isShutDown.value) return { kind: 'ended', reason: 'this node was shut down' };
+    if (this.isShutDown.value)
+      return { kind: 'ended', reason: ['this node was shut down', ...this.stopNotes].join('; ') };
     const [watch, reason] = [this.watcher.state.value, this.refreshFailure.value];
     return watch.kind === 'live' && reason !== '' ? { kind: 'lost', reason } : watch;
   });
@@ -128,7 +131,7 @@ export class NodeSession {
   /** Shuts down a standalone node, which also serves this page. The page reconnects if the node is started again. */
   async shutDown(): Promise<void> {
     const status = this.status.value;
-    await this.client.shutdown({});
+    this.stopNotes = (await this.client.shutdown({})).notes;
     this.stoppedRun.value = status && runOf(status.info);
   }
 

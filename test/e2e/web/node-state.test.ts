@@ -27,6 +27,7 @@ test('the page of a node that was shut down comes back to life when the node res
   await page.getByRole('button', { name: 'Shut down' }).click();
   await page.getByRole('alertdialog').getByRole('button', { name: 'Shut down' }).click();
   await page.getByText('Disconnected: this node was shut down').waitFor();
+  await page.getByText('node "solo" stopped with 1 message').waitFor();
   await page.getByText('Stopped', { exact: true }).waitFor();
   await first.stop();
   await start(new URL(webUrl).port).ready();
