@@ -228,9 +228,11 @@ class NodeRunner {
     if (!isFirst) return;
     this.web = await this.serveWebUi(server);
     // If route rumors are enabled, wait until the node can publish, so that its first route rumor is sent before the
-    // node reports that it is ready. Only a node whose earlier rumors are returning sends that rumor later. `ready`
-    // rejects only if the node is closing. --ready alone must not wait, because the `processes` engine forwards the
-    // node's packets only after its line. ID recovery would always time out, and a restarted node would reuse IDs.
+    // node announces itself. Only a node whose earlier rumors are returning sends that rumor later. `ready` rejects
+    // only if the node is closing.
+    //
+    // With --ready and without -v, do not wait. The `processes` engine forwards a node's packets only after it has read
+    // the ready line, so ID recovery would always time out, and a restarted node would reuse IDs.
     if (options.settings.routeRumorInterval !== 0 && (options.verbose || !options.ready))
       await Promise.race([node.ready().catch(() => {}), ended]);
     this.outputs.beforeReady?.();
