@@ -1,5 +1,6 @@
 // The implementation of NodeService for one node. Most handlers are in the `methods` directory.
 
+import { PeersterError } from '../core/protocol/errors.js';
 import type { NodeServiceDefinition, ShutdownResponse } from '../gen/peerster/v1/node.js';
 import { checkDrainReport, describeRemainingMessages, mayHaveLostMessages } from '../node/control/drain-report.js';
 import { cancelDownload } from '../node/control/follow-files.js';
@@ -74,7 +75,12 @@ async function shutdown({ control }: ServiceContext): Promise<ShutdownResponse> 
   const report = await control.drain();
   if (control.clock.isVirtual) await control.leave();
   else setImmediate(() => void control.leave());
+  if (report === undefined)
+    throw new PeersterError(
+      'CLOSED',
+      'the node was paused or stopped abruptly before the end of its handover, so its unconfirmed messages may be lost',
+    );
   checkDrainReport(report);
-  if (report === undefined || !mayHaveLostMessages(report)) return { notes: [] };
+  if (!mayHaveLostMessages(report)) return { notes: [] };
   return { notes: [`node "${control.query(({ name }) => name)}" ${describeRemainingMessages(report)}`] };
 }

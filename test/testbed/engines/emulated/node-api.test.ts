@@ -66,6 +66,18 @@ test('a resume token stays valid after Shutdown and a restart that preserves sta
   expect((await (await clientOf(network, 0)).getNode({})).node?.incarnation).toBe('1-0-1');
 });
 
+test.each(['pause', 'crash'] as const)('Shutdown fails if a %s interrupts the handover', async (interrupt) => {
+  const network = await open();
+  const client = await clientOf(network, 0);
+  await network.time.until(() => false, 1_000);
+  await network.crash(1);
+  await network.crash(4);
+  await client.sendMessage({ text: 'the only copy' });
+  network.time.at(network.time.now + 500, () => void network[interrupt](0));
+  const { reason, message } = await callError(client.shutdown({}));
+  expect({ reason, message }).toEqual({ reason: 'CLOSED', message: expect.stringContaining('may be lost') });
+});
+
 test('a paused emulated node answers queries but rejects commands', async () => {
   const network = await open();
   const client = await clientOf(network, 0);
