@@ -91,6 +91,12 @@ export class UnicastServices {
     return this.privateMessages.send(content, resolved, receipt);
   }
 
+  /** Reports that a client waits for a destination's acknowledgment, until the returned function is called. */
+  addWaiter(destination: string): () => void {
+    const [resolved = destination] = this.node.routes.resolveDestinations([destination]);
+    return this.router.parked.addWaiter(resolved);
+  }
+
   /**
    * Sends a private message once and without logging it. A message that gets no route or no room within a short
    * time causes a `dropped` event.

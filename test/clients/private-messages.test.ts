@@ -1,6 +1,7 @@
 // Tests what a client can rely on after a private send: parking, convergence and min_replicas.
 
 import { expect, test } from 'vitest';
+import { partition, withDuration } from '../../clients/typescript/src/faults.js';
 import type { Node } from '../../clients/typescript/src/index.js';
 import { openNetwork } from '../support/open-network.js';
 
@@ -44,6 +45,34 @@ test.each([{ topology: 'ring' }, { join: ['n1'] }])(
     expect(await countCopies(n3)).toBe(1);
   },
 );
+
+test.each([20_000, 120_000, 130_000, 140_000])(
+  'a confirmed send does not wait for the backoff after a partition of %d ms',
+  { tags: ['slow'] },
+  async (outage) => {
+    const { network, n1 } = await openConverged({ topology: 'ring' });
+    await network.addFaults(withDuration(outage, partition(['n3'])));
+    await n1.send('private', { ...CONFIRMED, timeout: outage + 6_000 });
+
+    await network.partition(['n3']);
+    await n1.send('second', { destination: 'n3', requestId: 'second' });
+    await network.advance(outage);
+    await network.heal();
+    await n1.send('second', { ...CONFIRMED, requestId: 'second', timeout: 3_000 });
+  },
+);
+
+test('the backoff applies again when no client waits for a parked message', { tags: ['slow'] }, async () => {
+  const { network, n1, n3 } = await openConverged({ topology: 'ring' });
+  await network.partition(['n3']);
+  await expect(n1.send('private', { ...CONFIRMED, timeout: 200_000 })).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+  await network.advance(10_000);
+  await network.heal();
+  await network.advance(15_000);
+  expect(await countCopies(n3)).toBe(0);
+  await network.advance(20_000);
+  expect(await countCopies(n3)).toBe(1);
+});
 
 test('convergence waits for a parked message only if its destination is reachable', { tags: ['slow'] }, async () => {
   const { network, n1, n3 } = await openConverged({ topology: 'ring' });

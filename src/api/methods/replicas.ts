@@ -145,7 +145,10 @@ export async function awaitAcknowledgment(
   wait: WaitOptions,
 ): Promise<void> {
   const isOver = (node: Node): boolean => receipt?.outcome !== 'pending' || node.isDraining;
-  await awaitChange(control, notifier, () => control.query(isOver), wait);
+  if (!control.query(isOver)) {
+    const removeWaiter = control.command(({ services }) => services.addWaiter(destination));
+    await awaitChange(control, notifier, () => control.query(isOver), wait).finally(removeWaiter);
+  }
   if (receipt?.outcome === 'acknowledged') return;
   const metadata = { replicaCount: '1', destination };
   if (receipt?.outcome !== 'pending')

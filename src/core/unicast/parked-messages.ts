@@ -6,6 +6,7 @@
 // sends it no copies. It only *searches* for the destination, which means that it starts a route discovery:
 //
 // - when a client sends another message to the destination, and when the node begins to stop,
+// - when a client begins to wait for an acknowledgment, and every few seconds while it waits (`addWaiter`),
 // - soon after a sign of the destination's return (`readSigns` and `onPacketFrom`),
 // - otherwise after a pause that grows with the absence (`searchPauseAfter`).
 //
@@ -85,6 +86,8 @@ export class ParkedMessages<Message extends ParkedMessage = ParkedMessage> imple
   count = 0;
   /** By destination, longest absence first. */
   private readonly absences = new Map<string, Absence<Message>>();
+  /** Number of clients that are waiting for an acknowledgment, by destination. */
+  private readonly waiterCounts = new Map<string, number>();
   private bytes = 0;
   /** Time until which a stop waits for its searches, or undefined if the node is not stopping. */
   private lastSearchEndsAt: number | undefined;
@@ -196,8 +199,24 @@ export class ParkedMessages<Message extends ParkedMessage = ParkedMessage> imple
     absence.searchAt = Math.min(absence.searchAt, now);
     if (this.discoveries.has(destination) || this.node.routes.hasFailedOrLeft(destination)) return;
     absence.searchedAt = now;
-    absence.searchAt = now + searchPauseAfter(now - absence.since);
+    const isAwaited = this.waiterCounts.has(destination);
+    absence.searchAt = now + (isAwaited ? MIN_PAUSE_MS : searchPauseAfter(now - absence.since));
     this.discoveries.discover(destination, 'no-route', 'client');
+  }
+
+  /**
+   * Suspends the backoff for a destination until the returned function is called. Suppose that a partition heals without
+   * a sign while a client waits for an acknowledgment. The backoff would outlast the client's timeout.
+   */
+  addWaiter(destination: string): () => void {
+    const changeCount = (change: 1 | -1): void => {
+      const count = (this.waiterCounts.get(destination) ?? 0) + change;
+      if (count === 0) this.waiterCounts.delete(destination);
+      else this.waiterCounts.set(destination, count);
+    };
+    changeCount(1);
+    this.search(destination);
+    return () => changeCount(-1);
   }
 
   /** Returns as many messages to the holder as it has room for. The next search is for the others. */
