@@ -11,7 +11,7 @@ import type { Origin } from '../rumors/origin.js';
 export interface ReceivedRange extends IdRange {
   /** Whether the neighbor has stated the range explicitly. Otherwise, the range is inferred from its next ID. */
   readonly isExplicit: boolean;
-  /** Whether the neighbor must state the range again before it counts, because a drain has begun since. */
+  /** Whether the neighbor must state the range again before it counts, because it may have restarted since. */
   readonly isStale?: true;
 }
 
@@ -35,6 +35,8 @@ export class Progress {
   isPrompted = false;
   /** Number of queries that have been sent, which is also the number of the latest query. */
   queryCount = 0;
+  /** Number of the last query whose answer is ignored, because it may come from the neighbor's previous process. */
+  lastOutdatedQuery = 0;
   /** Number of queries since the neighbor's last packet that require a response. `Peers` maintains this count. */
   ignoredCount = 0;
   /** Number of the first transmission of the outstanding query, if any. */
@@ -73,6 +75,14 @@ export class Progress {
   /** Ends the outstanding query, unless the answer belongs to an earlier query. */
   onAnswer(number: number): void {
     if (number >= (this.outstanding ?? 0)) this.outstanding = undefined;
+  }
+
+  /** Marks the received ranges as stale, and abandons the outstanding query in favor of a new one. */
+  invalidate(): void {
+    for (const [origin, range] of this.received) this.received.set(origin, { ...range, isStale: true });
+    this.lastOutdatedQuery = this.queryCount;
+    this.outstanding = undefined;
+    this.isPrompted = true;
   }
 
   /** Ends the backoff, because the neighbor has made progress. */
