@@ -146,7 +146,7 @@ export async function awaitAcknowledgment(
 ): Promise<void> {
   const isOver = (node: Node): boolean => receipt?.outcome !== 'pending' || node.isDraining;
   if (!control.query(isOver)) {
-    const removeWaiter = control.command(({ services }) => services.addWaiter(destination));
+    const removeWaiter = control.query(({ services }) => services.addWaiter(destination));
     await awaitChange(control, notifier, () => control.query(isOver), wait).finally(removeWaiter);
   }
   if (receipt?.outcome === 'acknowledged') return;

@@ -207,6 +207,8 @@ export class ParkedMessages<Message extends ParkedMessage = ParkedMessage> imple
   /**
    * Suspends the backoff for a destination until the returned function is called. Suppose that a partition heals without
    * a sign while a client waits for an acknowledgment. The backoff would outlast the client's timeout.
+   *
+   * The call leaves the search to the next check and sends nothing, so a paused node accepts it too.
    */
   addWaiter(destination: string): () => void {
     const changeCount = (change: 1 | -1): void => {
@@ -215,7 +217,8 @@ export class ParkedMessages<Message extends ParkedMessage = ParkedMessage> imple
       else this.waiterCounts.set(destination, count);
     };
     changeCount(1);
-    this.search(destination);
+    const absence = this.absences.get(destination);
+    if (absence !== undefined) absence.searchAt = absence.searchedAt;
     return () => changeCount(-1);
   }
 
