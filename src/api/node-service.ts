@@ -73,13 +73,11 @@ export function createNodeService(
  */
 async function shutdown({ control }: ServiceContext): Promise<ShutdownResponse> {
   const report = await control.drain();
+  const cause = control.closing.aborted ? (control.closing.reason as Error).message : 'the node is paused';
   if (control.clock.isVirtual) await control.leave();
   else setImmediate(() => void control.leave());
   if (report === undefined)
-    throw new PeersterError(
-      'CLOSED',
-      'the node was paused or stopped abruptly before the end of its handover, so its unconfirmed messages may be lost',
-    );
+    throw new PeersterError('CLOSED', `the handover was cut short, so unconfirmed messages may be lost: ${cause}`);
   checkDrainReport(report);
   if (!mayHaveLostMessages(report)) return { notes: [] };
   return { notes: [`node "${control.query(({ name }) => name)}" ${describeRemainingMessages(report)}`] };

@@ -707,7 +707,8 @@ export class Node implements AsyncDisposable {
    * @throws {PeersterError} `HANDOVER_FAILED` if a message that was sent through this node is not on its disk, and no
    *   other node has ever confirmed it, unless this node is the last to stop. The acknowledgment may only be late, even
    *   after `awaitConverged`, so publishing the message again can create a duplicate. To avoid the failure for broadcasts,
-   *   send with `minReplicas: 2`, which waits for an acknowledgment.
+   *   send with `minReplicas: 2`, which waits for an acknowledgment. `CLOSED` if the node is not running, or if a crash or
+   *   a pause cuts the handover short.
    */
   async shutdown(options: CallOptions = {}): Promise<void> {
     const { notes } = await (this.lifecycle.shutdown?.(options) ?? this.rpc.shutdown({}, options));

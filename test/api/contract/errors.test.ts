@@ -545,6 +545,11 @@ const OTHER_PROVOCATIONS: Record<string, Provocation> = {
   'Shutdown HANDOVER_FAILED': on(ISOLATED, (client) =>
     client.sendMessage({ text: 'x' }).then(() => client.shutdown({})),
   ),
+  'Shutdown CLOSED': async () => {
+    const { client, node } = await serve(PLAIN);
+    node.pause();
+    return errorOf(client.shutdown({}));
+  },
 };
 
 const PROVOCATIONS = [
