@@ -35,7 +35,7 @@ export class Progress {
   isPrompted = false;
   /** Number of queries that have been sent, which is also the number of the latest query. */
   queryCount = 0;
-  /** Number of the last query whose answer is ignored, because it may come from the neighbor's previous process. */
+  /** Number of the last query whose answer is stale, because it may come from the neighbor's previous process. */
   lastOutdatedQuery = 0;
   /** Number of queries since the neighbor's last packet that require a response. `Peers` maintains this count. */
   ignoredCount = 0;
@@ -77,9 +77,13 @@ export class Progress {
     if (number >= (this.outstanding ?? 0)) this.outstanding = undefined;
   }
 
+  markStale(): void {
+    for (const [origin, range] of this.received) this.received.set(origin, { ...range, isStale: true });
+  }
+
   /** Marks the received ranges as stale, and abandons the outstanding query in favor of a new one. */
   invalidate(): void {
-    for (const [origin, range] of this.received) this.received.set(origin, { ...range, isStale: true });
+    this.markStale();
     this.lastOutdatedQuery = this.queryCount;
     this.outstanding = undefined;
     this.isPrompted = true;
