@@ -213,8 +213,8 @@ export const MUTANTS = [
   {
     name: 'delivery-stopping-neighbor-counts-as-remaining',
     file: 'src/core/broadcast/drain.ts',
-    find: 'if (this.isDraining(from)) {',
-    replace: 'if (false) {',
+    find: 'if (this.isDraining(from)) return void',
+    replace: 'if (false) return void',
     testFile: 'test/simulation/swarm.test.ts',
   },
   {
