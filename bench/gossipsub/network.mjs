@@ -11,13 +11,6 @@ import { createLibp2p } from 'libp2p';
 
 const TOPIC = 'texts';
 
-// Polyfill for `Promise.withResolvers`, the only Node.js 22 feature that libp2p needs and Node.js 20 lacks.
-Promise.withResolvers ??= () => {
-  const resolvers = {};
-  resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
-  return resolvers;
-};
-
 /**
  * Starts and connects the nodes. Resolves when each node's mesh contains all of its neighbors, so that messages take
  * the shortest paths.
