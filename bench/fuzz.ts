@@ -209,7 +209,7 @@ function createHonestDatagram(to: number, count: number): Uint8Array {
 
 console.log(`seed ${SEED}: replay with ARGS="${DATAGRAMS} ${SEED}"`);
 await timeJoin(); // Warm-up. The first join runs code that V8 has not optimized yet.
-for (let sent = 0; sent < DATAGRAMS; ) {
+for (let sent = 0; sent < DATAGRAMS;) {
   lastIds.fill(0);
   await sendBatch(HONEST_SINGLE, BATCH_SIZE / 10, validatedSenders, (to) => createHonestDatagram(to, 1));
   // These batches fill the log during the first half of the run.

@@ -151,7 +151,7 @@ async function openWatch({ rpc }: StartedNode): Promise<(count: number) => Promi
   const responses = rpc.watchRumors({ fromBeginning: true })[Symbol.asyncIterator]();
   await responses.next();
   return async (count) => {
-    for (let remaining = count; remaining > 0; ) {
+    for (let remaining = count; remaining > 0;) {
       const { done, value } = await responses.next();
       if (done === true) throw new Error('the watch has ended early');
       if (value.event?.$case === 'batch') remaining -= value.event.value.messages.length;

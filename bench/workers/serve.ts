@@ -25,7 +25,7 @@ handleRequests({
 
   /** Publishes messages in batches of `each` messages per event-loop iteration. */
   async feed({ messages, each }: { messages: number; each: number }) {
-    for (const end = published + messages; published < end; ) {
+    for (const end = published + messages; published < end;) {
       node.command((core) => core.publish(createPayload(published++)));
       if (published % each === 0) await setImmediate();
     }

@@ -29,7 +29,7 @@ export class OpenFile {
    */
   write(bytes: Buffer, at: number): Promise<void> {
     return this.track(async () => {
-      for (let from = 0; from < bytes.length; )
+      for (let from = 0; from < bytes.length;)
         from += checkProgress(await call((done) => write(this.fd, bytes, from, bytes.length - from, at + from, done)));
     });
   }
@@ -82,7 +82,7 @@ function checkProgress(count: number): number {
 
 /** Synchronously writes all of `bytes` at offset `at`. File system errors propagate to the caller. */
 export function writeFullySync(fd: number, bytes: Buffer, at: number): void {
-  for (let done = 0; done < bytes.length; )
+  for (let done = 0; done < bytes.length;)
     done += checkProgress(writeSync(fd, bytes, done, bytes.length - done, at + done));
 }
 

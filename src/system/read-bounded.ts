@@ -15,7 +15,7 @@ export function readBoundedFile(path: string, limit: InputLimitName): Buffer {
     if (stats.isFile()) checkInputLimit(limit, stats.size);
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     const chunks: Buffer[] = [];
-    for (let total = 0, length = 0; (length = readSync(fd, buffer)) > 0; ) {
+    for (let total = 0, length = 0; (length = readSync(fd, buffer)) > 0;) {
       checkInputLimit(limit, (total += length));
       chunks.push(Buffer.from(buffer.subarray(0, length)));
     }

@@ -23,7 +23,7 @@ function filterMessage(bytes: Uint8Array, message: MessageName): Uint8Array {
   const maxField = message === 'GossipPacket' ? MAX_PACKET_FIELD : MAX_NESTED_FIELD;
   const kept: Iterable<number>[] = [];
   let isChanged = false;
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const field = readField(bytes, start);
     if (field === undefined) return bytes;
     const kind = schema[Math.floor(field.tag / 8)]?.[1] ?? '';

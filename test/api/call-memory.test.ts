@@ -44,7 +44,7 @@ async function start() {
       .on('error', () => {});
   /** Opens calls one by one until the server refuses one, and returns the others. */
   const fill = async (method: string, request: Uint8Array, connections = 3): Promise<ClientHttp2Stream[]> => {
-    for (const streams: ClientHttp2Stream[] = []; ; ) {
+    for (const streams: ClientHttp2Stream[] = []; ;) {
       const stream = open(method, sessions[streams.length % connections]).end(frame(request));
       const [headers] = (await once(stream, 'response')) as [Record<string, string>];
       if (headers['grpc-status'] === String(Status.RESOURCE_EXHAUSTED)) return streams;

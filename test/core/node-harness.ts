@@ -215,7 +215,7 @@ export class NodeHarness {
       const nextId = nextIds.get(origin) ?? 1;
       return { origin, nextId, ranges: ranges.filter(({ to }) => to > nextId), isRefused: false };
     };
-    for (this.receive(from, request); this.sent.length > 0; )
+    for (this.receive(from, request); this.sent.length > 0;)
       for (const { packet } of this.takeSent().filter(({ to }) => to === from)) {
         if (packet.kind === 'checkpoint')
           this.receive(from, { kind: 'checkpointReport', number: packet.number, entries: packet.entries.map(report) });

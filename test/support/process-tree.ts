@@ -14,7 +14,7 @@ interface ProcessEntry {
 export function descendantsOf(pid: number): readonly number[] {
   const all = entries();
   const found: number[] = [];
-  for (let parents = [pid]; parents.length > 0; ) {
+  for (let parents = [pid]; parents.length > 0;) {
     parents = all.filter(({ parent }) => parents.includes(parent)).map((entry) => entry.pid);
     found.push(...parents);
   }

@@ -48,7 +48,7 @@ type ListCall<Response extends Page> = (page: { readonly pageToken: string }) =>
 
 /** Yields every page of a list RPC in order. */
 export async function* pagesOf<Response extends Page>(call: ListCall<Response>): AsyncGenerator<Response, void> {
-  for (let pageToken = ''; ; ) {
+  for (let pageToken = ''; ;) {
     const response = await call({ pageToken });
     yield response;
     if (response.nextPageToken === '') return;

@@ -380,7 +380,7 @@ async function sendFile(
 
 /** Returns the description of a file. The file must exist, so call this only after ReadFile has responded. */
 async function findFile(node: NodeServiceClient, metahash: string): Promise<NodeFile> {
-  for (let pageToken = ''; ; ) {
+  for (let pageToken = ''; ;) {
     const { files, nextPageToken } = await node.listFiles({ pageToken });
     const file = files.find((each) => each.metahash === metahash);
     if (file !== undefined || nextPageToken === '') return file as NodeFile;

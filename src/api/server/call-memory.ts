@@ -360,7 +360,7 @@ class MessageCounter {
   /** Returns the number of messages whose prefix ends in the next chunk of the body. */
   count(chunk: Buffer): number {
     let messages = 0;
-    for (let offset = 0; offset < chunk.length; ) {
+    for (let offset = 0; offset < chunk.length;) {
       if (this.prefixOffset === 0 && this.remainingBytes > 0) {
         const skipped = Math.min(this.remainingBytes, chunk.length - offset);
         this.remainingBytes -= skipped;

@@ -71,7 +71,7 @@ async function* fillSilence(
     wake();
   };
   try {
-    for (let step = await iterator.next(); step.done !== true; ) {
+    for (let step = await iterator.next(); step.done !== true;) {
       yield step.value;
       timer ??= setTimeout(() => wake(), intervalMs()).unref();
       const read = iterator.next();

@@ -19,7 +19,7 @@ export function printMessages(node: ReadonlyNodeControl, start: number, writer: 
   const wallTime = (at: number): number => node.wallTime(at);
   let position = start;
   const print = (): void => {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const page = scanLog(log, Math.max(position, log.oldest), ALL_ENTRIES);
       for (const entry of page.found) writer.write(formatMessage(toMessage(entry, wallTime, ''), origins));
       position = page.position;

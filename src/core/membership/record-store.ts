@@ -123,7 +123,7 @@ export class RecordStore {
   /** Applies the difference between an entry's previous neighbors and its current ones. Both lists are sorted. */
   private updateEdges({ record, vertex }: MemberEntry, before: readonly string[]): void {
     const after = record.neighbors;
-    for (let i = 0, j = 0; i < before.length || j < after.length; ) {
+    for (let i = 0, j = 0; i < before.length || j < after.length;) {
       if (before[i] === after[j]) {
         i++;
         j++;

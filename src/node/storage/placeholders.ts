@@ -133,7 +133,7 @@ export function acceptPlaceholders(disk: LogDisk, visitor: LogVisitor): LogVisit
 function hasOnlyPlaceholders(disk: LogDisk, { number, from, to }: DamagedRange, salt: number): boolean {
   const bytes = readNow(readAndClose(openIfPresent(disk, segmentName(number)), from, to, ignoreError));
   const record = new MessageRecord();
-  for (let at = 0; at < to - from; ) {
+  for (let at = 0; at < to - from;) {
     bytes[at] = ~(bytes[at] ?? 0);
     const end = findRecordEnd(bytes, at, salt + from + at);
     if (end < 0 || !isPlaceholder(record.seek(bytes, at + RECORD_FRAME_BYTES).read())) return false;

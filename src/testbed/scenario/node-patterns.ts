@@ -69,7 +69,7 @@ export function matchesGlob(pattern: string, name: string): boolean {
   let at = 0;
   let star = -1;
   let resume = 0;
-  for (let read = 0; read < name.length; ) {
+  for (let read = 0; read < name.length;) {
     if (pattern[at] === '*') [star, resume] = [at++, read];
     else if (pattern[at] === '?' || pattern[at] === name[read]) [at, read] = [at + 1, read + 1];
     else if (star < 0) return false;

@@ -46,7 +46,7 @@ export interface Workload {
 export function* publicationTimes({ process, start, end, messages }: Workload, random: Random): Generator<number> {
   const last = end ?? Number.POSITIVE_INFINITY;
   let due = start + (process.kind === 'poisson' ? nextInterval(process, random) : 0);
-  for (let sent = 0; sent < (messages ?? Number.POSITIVE_INFINITY) && due <= last; ) {
+  for (let sent = 0; sent < (messages ?? Number.POSITIVE_INFINITY) && due <= last;) {
     const burstSize =
       process.kind === 'burst' ? Math.min(process.messages, (messages ?? Number.POSITIVE_INFINITY) - sent) : 1;
     for (let at = 0; at < burstSize; at++) yield Math.round(due);

@@ -76,7 +76,7 @@ export class FaultSearch {
     if (repeated !== undefined && listDigests(repeated) !== listDigests(original)) this.isDeterministic = false;
     await this.tryFaults([]);
     // Repeat until a pass removes nothing, because removing one fault can make another fault unnecessary.
-    for (let before: FailedRun | undefined; before !== this.best; ) {
+    for (let before: FailedRun | undefined; before !== this.best;) {
       before = this.best;
       // Late faults go first, because their removal leaves more of the run unchanged.
       await shrinkList(before.faults.toReversed(), (retained) => this.tryFaults(retained));

@@ -34,7 +34,7 @@ export function* listEvents(sources: EventSources): Generator<EventListEntry> {
 function* listPublicationsAndChanges({ changes: { changes }, rumors }: EventSources): Generator<EventListEntry> {
   const published = rumors.newest.values();
   let rumor = published.next().value;
-  for (let index = changes.length - 1; index >= 0; ) {
+  for (let index = changes.length - 1; index >= 0;) {
     const last = changes[index] as TopologyChange;
     for (; rumor !== undefined && !isBefore(rumor, last); rumor = published.next().value)
       if (rumor.publishedAt >= 0) yield toPublication(rumor);

@@ -88,7 +88,7 @@ function locateSyntaxError(script: string): StrategyError {
 export function findHint(source: string, line: number | undefined): string | undefined {
   const names: string[] = [];
   let isValid = true;
-  for (const cursor = typescriptLanguage.parser.parse(source).cursor(); cursor.next(); ) {
+  for (const cursor = typescriptLanguage.parser.parse(source).cursor(); cursor.next();) {
     isValid &&= !cursor.type.isError;
     if (/^((Import|Export)Declaration|from|Type.*)$/.test(cursor.name) && lineOf(source, cursor.from) === line)
       names.push(cursor.name);

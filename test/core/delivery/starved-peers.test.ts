@@ -57,7 +57,7 @@ class Star {
   }
 
   run(ms: number, isDone: () => boolean = () => false): this {
-    for (const end = this.hub.now + ms; this.hub.now < end && !isDone(); ) {
+    for (const end = this.hub.now + ms; this.hub.now < end && !isDone();) {
       const sent = this.hub.takeSent().filter(({ packet }) => !this.isLinkDown && !this.isLost(packet));
       const answers = this.leaves.map((leaf) => leaf.takeSent().map(({ packet }) => packet));
       this.hub.wait(1);

@@ -157,7 +157,7 @@ export class TableNetwork {
   }
 
   run(duration: number): void {
-    for (const end = this.now + duration; this.now < end; ) {
+    for (const end = this.now + duration; this.now < end;) {
       this.now += STEP_MS;
       const arriving = this.inTransit;
       this.inTransit = [];

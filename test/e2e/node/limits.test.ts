@@ -80,7 +80,7 @@ const RUMORS = 2_500;
  * without a response.
  */
 async function flood(socket: Socket, port: number): Promise<void> {
-  for (let id = 1; id <= RUMORS; ) {
+  for (let id = 1; id <= RUMORS;) {
     const datagram = encode(rumor('flood', id, TEXT), 'course');
     const send = (): void => socket.send(datagram, port, '127.0.0.1');
     send();

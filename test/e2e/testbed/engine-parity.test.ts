@@ -74,7 +74,7 @@ function outcomeOf({ run }: Call, network: NetworkUnderTest): Promise<unknown> {
 async function record(network: NetworkUnderTest, random: Random): Promise<readonly Step[]> {
   const steps: Step[] = [];
   const script = new SequenceGenerator(random, await network.snapshot()).generate(ACTIONS_PER_SEQUENCE);
-  for (let next = script.next(); next.done !== true; ) {
+  for (let next = script.next(); next.done !== true;) {
     const outcome = await outcomeOf(next.value, network);
     await network.api.advance({ network: network.network, duration: { seconds: SETTLE_SECONDS, nanos: 0 } });
     const state = await network.snapshot();
@@ -109,7 +109,7 @@ async function replay(network: NetworkUnderTest, steps: readonly Step[], hint: s
  */
 async function settle(network: NetworkUnderTest, expected: Snapshot): Promise<Snapshot> {
   const deadline = performance.now() + SETTLE_TIMEOUT_MS;
-  for (let matches = 0; ; ) {
+  for (let matches = 0; ;) {
     await sleep(ANTI_ENTROPY_MS);
     const state = await network.snapshot();
     matches = isDeepStrictEqual(state, expected) ? matches + 1 : 0;

@@ -36,7 +36,7 @@ async function collect(stream: AsyncIterable<unknown>, limitMs = 60_000): Promis
   })()
     .catch((error: unknown) => results.push(error))
     .finally(() => (state.hasEnded = true));
-  for (const end = performance.now() + limitMs; !state.hasEnded && performance.now() < end; ) {
+  for (const end = performance.now() + limitMs; !state.hasEnded && performance.now() < end;) {
     await new Promise(setImmediate);
     if (vi.getTimerCount() > 1) await vi.advanceTimersByTimeAsync(250); // Otherwise, the service is reading a file.
   }

@@ -185,7 +185,7 @@ describe('RunEventLoop in virtual time', () => {
         newTimers: [0, 1].map((taskId) => ({ id: taskId + 1, taskId, interval: toDuration(500) })),
       });
       const trace: string[] = [];
-      for (let consumedEventCount = 0; ; ) {
+      for (let consumedEventCount = 0; ;) {
         const { batch, state, outcome } = await send({ ...wait(2_000), consumedEventCount });
         if (outcome !== undefined) return trace;
         const events = batch?.events.slice(0, limit) ?? [];

@@ -77,7 +77,7 @@ test('ListRumors returns the newest rumors first, and its pages stay stable whil
   const { networks, node } = await startTestNetwork('ring', 5);
   for (let i = 1; i <= 5; i++) await node(`n${i}`).sendMessage({ text: `text ${i}` });
   const texts: string[] = [];
-  for (let pageToken = ''; texts.length === 0 || pageToken !== ''; ) {
+  for (let pageToken = ''; texts.length === 0 || pageToken !== '';) {
     const page = await networks.listRumors({ pageSize: 2, pageToken });
     texts.push(...page.rumors.map(({ text }) => text));
     pageToken = page.nextPageToken;

@@ -77,7 +77,7 @@ async function startApplications(options: NetworkOptions = {}) {
   const run = async (ms: number, batchSize = 100): Promise<void> => {
     const { state } = await send({ action: { $case: 'next', value: {} } });
     const deadline = toDuration(Number(state?.time?.seconds) * 1_000 + (state?.time?.nanos ?? 0) / 1e6 + ms);
-    for (let consumedEventCount = 0, isOver = false; !isOver; ) {
+    for (let consumedEventCount = 0, isOver = false; !isOver;) {
       const response = await send({ consumedEventCount, action: { $case: 'next', value: { wait: true, deadline } } });
       consumedEventCount = Math.min(batchSize, response.batch?.events.length ?? 0);
       isOver = response.outcome !== undefined;

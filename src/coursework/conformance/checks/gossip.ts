@@ -258,7 +258,7 @@ const lostRumorCheck: Check = {
     harness.peer(0).send(lost);
     const recipient = await harness.waitFor(() => harness.peers.find(countCopies), afterAckTimeout);
     if (recipient === undefined) throw createFailedPrerequisiteError('G3');
-    for (const end = harness.now + afterAckTimeout; harness.now < end; ) {
+    for (const end = harness.now + afterAckTimeout; harness.now < end;) {
       // The Status covers the node's own rumors, so that the lost rumor is the only one that the peer is missing.
       const own = harness.peers.flatMap((peer) => peer.rumors()).filter(({ origin }) => origin === harness.name);
       const ownEntry = own.length === 0 ? [] : [want(harness.name, Math.max(...own.map(({ id }) => id)) + 1)];

@@ -93,7 +93,7 @@ const coinFlipCheck: Check = {
 
     // The test above can pass on late copies alone. Those may come from a node that flips only on timeout, or that
     // forwards an earlier rumor on heads, so also require one rumor that is forwarded promptly.
-    for (let tails = 0; !(await flip(getQuietPeriod(harness))); )
+    for (let tails = 0; !(await flip(getQuietPeriod(harness)));)
       if (++tails === MAX_CONSECUTIVE_TAILS)
         throw timingViolation(
           'G12',
@@ -252,7 +252,7 @@ const ackTimeoutCheck: Check = {
     const wasForwarded = () => new Set(sent()).size < sent().length;
     // A node may send rumors one at a time, each after the previous rumor times out. Keep waiting while it makes
     // progress.
-    for (let count = -1; !wasForwarded() && count < sent().length; ) {
+    for (let count = -1; !wasForwarded() && count < sent().length;) {
       count = sent().length;
       await harness.waitFor(() => sent().length > count, harness.deadlines.afterAckTimeout);
     }
@@ -301,7 +301,7 @@ const antiEntropyReplyCheck: Check = {
       throw new InconclusiveError('the node sent no anti-entropy Status');
     // A node may forward a rumor back to its sender (G3), and then does not resend it to that peer until the
     // acknowledgment times out (G8). Keep requesting the rumor until that timeout has passed.
-    for (const end = harness.now + deadlines.afterAckTimeout; harness.now < end; ) {
+    for (const end = harness.now + deadlines.afterAckTimeout; harness.now < end;) {
       // The Status names the origin, so that this check does not fail a node that mishandles an omitted origin (G9) or
       // an empty Status (G16).
       only.send(status([want('Ann', 1)]));

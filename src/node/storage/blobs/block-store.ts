@@ -273,7 +273,7 @@ export class BlockStore {
    * @throws DISK_FAILED
    */
   async copy(slot: number, from: number, target: Buffer): Promise<void> {
-    for (let done = 0; done < target.length; ) {
+    for (let done = 0; done < target.length;) {
       const at = slot * CHUNK_BYTES + from + done;
       const part = target.subarray(done, done + PAGE_BYTES - (at % PAGE_BYTES));
       const page = this.pages.get(Math.floor(at / PAGE_BYTES));

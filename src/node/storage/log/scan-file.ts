@@ -76,7 +76,7 @@ export function* scanRecords(
   visit: (offset: number, size: number, message?: MessageRecord, route?: MessageRecord) => void,
 ): Reading<void> {
   const record = new MessageRecord();
-  for (let offset = from; ; ) {
+  for (let offset = from; ;) {
     const to = offset + SCAN_BYTES + RECORD_FRAME_BYTES + MAX_BODY_BYTES;
     const bytes = yield* readAndClose(openIfPresent(disk, name), offset, to, ignoreError);
     let at = 0;

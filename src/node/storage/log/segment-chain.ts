@@ -21,7 +21,7 @@ export interface ChainedSegment {
 export function findChain(disk: LogDisk): ChainedSegment[] {
   const numbers = listSegments(disk);
   const chain: ChainedSegment[] = [];
-  for (let number = findNewest(disk, numbers); number > 0; ) {
+  for (let number = findNewest(disk, numbers); number > 0;) {
     const segment = Segment.loadHead(disk, number);
     const start = segment.readStart();
     const head =

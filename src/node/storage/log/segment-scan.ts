@@ -101,7 +101,7 @@ export class SegmentScan {
   /** Reads a sealed segment up to the file offset `end`, or the newest segment up to the end of the log. */
   *read(end: number): Generator<void> {
     const { segment, isNewest } = this;
-    for (let pauseAt = STEP_BYTES; isNewest || segment.at < end; ) {
+    for (let pauseAt = STEP_BYTES; isNewest || segment.at < end;) {
       if (segment.next()) this.applyRecord();
       else {
         const to = isNewest ? this.findEndOfSavedDamage() : Math.min(end, findIntact(segment) ?? end);

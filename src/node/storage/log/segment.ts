@@ -112,7 +112,7 @@ export class Segment {
     for (let maxBytes = HEAD_BYTES; ; maxBytes *= 8) {
       const segment = Segment.load(disk, number, { maxBytes });
       let count = 0;
-      for (segment.readStart(); count < records && segment.next(); ) count++;
+      for (segment.readStart(); count < records && segment.next();) count++;
       if (count === records && segment.readStart() !== undefined) return segment;
       if (maxBytes >= segment.size) return undefined;
     }

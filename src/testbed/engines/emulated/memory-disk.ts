@@ -86,7 +86,7 @@ export class MemoryDisk implements FileHost {
   }
 
   private walk(walk: Generator<string, void, Uint8Array | undefined>): void {
-    for (let step = walk.next(); step.done !== true; ) step = walk.next(this.blocks.get(step.value)?.bytes);
+    for (let step = walk.next(); step.done !== true;) step = walk.next(this.blocks.get(step.value)?.bytes);
   }
 
   lengthOf(hash: string): number {

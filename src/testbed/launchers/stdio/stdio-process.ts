@@ -239,14 +239,14 @@ export class StdioPipes {
   /** Writes a line to the program. Throws EPIPE if the program has closed its input. */
   write(line: string): void {
     const bytes = Buffer.from(line);
-    for (let written = 0; written < bytes.length; ) written += writeSync(this.input, bytes, written);
+    for (let written = 0; written < bytes.length;) written += writeSync(this.input, bytes, written);
   }
 
   /**
    * Returns the next line without its newline, or undefined at the end of the output. Throws if the line is too long.
    */
   readLine(): string | undefined {
-    for (let searched = this.position; ; ) {
+    for (let searched = this.position; ;) {
       const end = this.text.indexOf('\n', searched);
       if (end >= 0) {
         const line = this.text.slice(this.position, end);

@@ -21,7 +21,7 @@ const ENTITIES: ReadonlyMap<string, string> = new Map(
 export function parseGml(text: string, addNote: AddNote = () => {}): NamedGraph {
   const reader = new GmlReader();
   let line = 1;
-  for (TOKEN.lastIndex = 0; TOKEN.lastIndex < text.length; ) {
+  for (TOKEN.lastIndex = 0; TOKEN.lastIndex < text.length;) {
     const match = TOKEN.exec(text);
     if (match === null) throw lineError(line, 'unterminated quote');
     const [token, quoted] = match;

@@ -83,7 +83,7 @@ const PASSES: readonly Pass[] = [
 
 /** Repeats all reduction passes until no single remaining item can be removed. */
 export async function removeUnneededItems(search: ShrinkSearch): Promise<void> {
-  for (let before: Scenario | undefined; before !== search.best; ) {
+  for (let before: Scenario | undefined; before !== search.best;) {
     before = search.best;
     for (const remove of PASSES) await remove(search);
   }
@@ -494,7 +494,7 @@ export async function shrinkList<T>(
     size >= 1 && retained.length > 0;
     size = size === 1 ? 0 : Math.ceil(size / 2)
   ) {
-    for (let start = 0; start < retained.length; ) {
+    for (let start = 0; start < retained.length;) {
       const fewer = [...retained.slice(0, start), ...retained.slice(start + size)];
       if (await isEnough(fewer)) retained = fewer;
       else start += size;

@@ -99,7 +99,7 @@ async function shrinkWith(
   );
   const signal = AbortSignal.any([options.signal, timeoutSignal(timeoutMs)]);
   const search = new ShrinkSearch(original, { ...options, signal });
-  for (let before: Scenario | undefined; before !== search.best; ) {
+  for (let before: Scenario | undefined; before !== search.best;) {
     before = search.best;
     await removeUnneededItems(search);
     await simplify(search);

@@ -206,7 +206,7 @@ function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], ran
   for (const name of names) {
     const nodeRandom = random.fork(name);
     const nodes = [name];
-    for (let time = churn.from; ; ) {
+    for (let time = churn.from; ;) {
       time += sampleDurationMs(churn.uptime, nodeRandom);
       if (time >= churn.until) break;
       yield { at: time, action: { do: 'crash', nodes } };
@@ -311,7 +311,7 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
   let joined: JoinedNode[] = [];
   let number = 0;
   const intervals = random.fork('gaps');
-  for (let time = churn.from; ; ) {
+  for (let time = churn.from; ;) {
     time += samplePoissonInterval(churn.every, intervals);
     const at = Math.ceil(time);
     if (at >= churn.until) return;

@@ -90,7 +90,7 @@ function* linkChanges(
   paths: readonly MovementPath[],
   at: number,
 ): Iterable<TimelineEntry> {
-  for (let oldIndex = 0, newIndex = 0; oldIndex < previous.length || newIndex < current.length; ) {
+  for (let oldIndex = 0, newIndex = 0; oldIndex < previous.length || newIndex < current.length;) {
     const lost = previous[oldIndex] ?? Number.POSITIVE_INFINITY;
     const gained = current[newIndex] ?? Number.POSITIVE_INFINITY;
     if (lost <= gained) oldIndex++;

@@ -77,7 +77,7 @@ export function* barabasiAlbert(nodes: number, links: number, random: Random): I
     for (let b = 0; b < a; b++) if (builder.add(a, b) && builder.shouldYield) yield builder.progress;
   for (let node = links + 1; node < nodes; node++) {
     const older = builder.ends.length;
-    for (let added = 0; added < links; ) if (builder.add(node, builder.ends[random.below(older)] as number)) added++;
+    for (let added = 0; added < links;) if (builder.add(node, builder.ends[random.below(older)] as number)) added++;
     if (node % Math.ceil(NODES_PER_STEP / links) === 0) yield builder.progress;
   }
   return yield* builder.build();
@@ -105,7 +105,7 @@ export function* gnp(nodes: number, probability: number, random: Random): Increm
   const logOfNone = ln(1 - Math.max(probability, Number.EPSILON)); // A smaller probability would give ln(1) = 0.
   return yield* firstConnected(nodes, function* (builder) {
     let other = -1;
-    for (let node = 1; node < nodes; ) {
+    for (let node = 1; node < nodes;) {
       other += 1 + Math.floor(ln(1 - random.fraction()) / logOfNone);
       while (other >= node && node < nodes) other -= node++;
       if (node < nodes && builder.add(node, other) && builder.shouldYield) yield builder.progress;

@@ -43,7 +43,7 @@ export interface TraceView {
 
 /** Renders as many of the latest events as fit in a response. */
 export function renderWithinLimit(hosted: HostedNetwork, render: (view: TraceView) => string): string {
-  for (let limit = Number.POSITIVE_INFINITY; ; ) {
+  for (let limit = Number.POSITIVE_INFINITY; ;) {
     const { view, largestCount } = createView(hosted, limit);
     const text = render(view);
     const { length: bytes } = new TextEncoder().encode(text);

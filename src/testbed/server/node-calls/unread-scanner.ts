@@ -58,7 +58,7 @@ export class UnreadScanner {
     // The node's log was reset, so the client has something to read: messages from the previous log or a new resume
     // token.
     if (start.logReset || (token === undefined && isTruncated(log, filter))) return true;
-    for (let from = Math.max(scanned.get(log) ?? 0, start.position, log.oldest); ; ) {
+    for (let from = Math.max(scanned.get(log) ?? 0, start.position, log.oldest); ;) {
       const { entry, position } = peekEntry(log, from, filter);
       scanned.set(log, position);
       if (entry === undefined) break;

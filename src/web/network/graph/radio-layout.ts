@@ -52,7 +52,7 @@ export class RadioLayout {
   private async send(node: number): Promise<void> {
     const { session, dragged, scale } = this;
     try {
-      for (let sent: Point | undefined; sent !== dragged.get(node); ) {
+      for (let sent: Point | undefined; sent !== dragged.get(node);) {
         sent = dragged.get(node) as Point;
         await moveNode(session, node, { x: sent.x / scale, y: -sent.y / scale });
       }

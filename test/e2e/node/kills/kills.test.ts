@@ -22,7 +22,7 @@ afterAll(() => programs.killAll());
 
 async function listMessages({ node }: Connection): Promise<NodeMessage[]> {
   const all: NodeMessage[] = [];
-  for (let pageToken = ''; ; ) {
+  for (let pageToken = ''; ;) {
     const { messages, nextPageToken } = await node.listMessages({ pageSize: 1_000, pageToken });
     all.push(...messages);
     if (nextPageToken === '') return all;

@@ -42,7 +42,7 @@ test.for([false, true])(
       responses.set(text, await node.sendMessage({ text, minReplicas: 2 }));
     };
 
-    for (let disk = 0; disk < DISKS; ) {
+    for (let disk = 0; disk < DISKS;) {
       const alice = await programs.node(...flags);
       const client = connect(alice.info.uiAddress);
       const sending = Array.from({ length: IN_FLIGHT }, (_, at) => publish(client, `text ${disk}.${at}`));

@@ -164,7 +164,7 @@ test('MachineMonitor detects a blocked event loop at the next sample and reports
   const monitor = new MachineMonitor(100);
   const engine = { names: [], nodeOf: () => undefined } as unknown as Engine;
   const firstSample = new Promise<boolean>((resolve) => monitor.start(engine, resolve));
-  for (const end = performance.now() + 150; performance.now() < end; ); // Block the event loop for 150 ms.
+  for (const end = performance.now() + 150; performance.now() < end;); // Block the event loop for 150 ms.
   expect(await firstSample).toBe(true);
   monitor.stop();
   const { cores, timerLag, slowdown } = monitor.report(false);

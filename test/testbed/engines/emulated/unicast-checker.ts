@@ -157,7 +157,7 @@ export class UnicastChecker implements NetworkObserver {
 
   private checkRoute(from: number, destination: string): void {
     const seen = new Set<number>();
-    for (let at: number | undefined = from; at !== undefined && this.nameOf(at) !== destination; ) {
+    for (let at: number | undefined = from; at !== undefined && this.nameOf(at) !== destination;) {
       if (seen.has(at))
         return void this.failures.push(
           `at ${this.current.now} ms the route from ${from} to ${destination} loops at ${at}`,
