@@ -136,7 +136,7 @@ reference-typescript reference-python reference-go: reference-%:
 $(VENV_STAMP): clients/python/pyproject.toml
 	@echo 'Creating the Python environment …'
 	@python3 -m venv --clear $(VENV)
-	@export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1; $(VENV)/bin/pip install uv==0.14.0 \
+	@export PIP_QUIET=1 PIP_DISABLE_PIP_VERSION_CHECK=1; $(VENV)/bin/pip install uv==0.14.1 \
 		&& $(VENV)/bin/uv pip install --quiet --python $(VENV) --editable './clients/python[test]' \
 		|| $(VENV)/bin/pip install --no-compile --editable './clients/python[test]'
 	@touch $@

@@ -4,18 +4,9 @@
 set -eu
 cd "$(dirname "$0")/../.."
 
-# The generator matches the oldest protobuf that the client supports. It needs its own environment, because it
-# conflicts with the current protobuf, which the tests use.
-generator=.cache/python-generator
-.cache/python/bin/uv venv --quiet --clear --python .cache/python $generator
-set -- grpcio-tools==1.71.2 mypy-protobuf==3.6.0
-# uv fails if a mirror is configured only for pip.
-.cache/python/bin/uv pip install --quiet --python $generator "$@" ||
-  .cache/python/bin/pip --python $generator install --quiet "$@"
-
-PATH="$PWD/.cache/python/bin:$PWD/$generator/bin:$PATH"
+PATH="$PWD/.cache/python/bin:$PATH"
 out=clients/python/src
-$generator/bin/python -m grpc_tools.protoc -Iproto --python_out=$out --grpc_python_out=$out \
+python -m grpc_tools.protoc -Iproto --python_out=$out --grpc_python_out=$out \
   --mypy_out=quiet:$out --mypy_grpc_out=quiet:$out peerster/v1/node.proto peerster/v1alpha/network.proto
 # mypy-protobuf copies a detached comment into the docstring of the next message.
 python - $out/peerster/v1/node_pb2.pyi <<'END'

@@ -9,7 +9,6 @@ import math
 import re
 import signal
 import socket
-import sys
 import time
 import traceback
 from collections.abc import AsyncIterator, Iterator
@@ -104,21 +103,19 @@ def test_the_trace_has_unhandled_exceptions_at_the_time_when_they_were_raised(ne
     assert elapsed == [(0, "started"), (2, f"{error}, in a background task"), (6, error)]
 
 
-if sys.version_info >= (3, 11):
+def test_the_trace_has_the_exception_of_a_task_before_its_group_ends(network: Network) -> None:
+    async def main(app: Application) -> None:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(fail())
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(5)
+            await asyncio.sleep(3)
 
-    def test_the_trace_has_the_exception_of_a_task_before_its_group_ends(network: Network) -> None:
-        async def main(app: Application) -> None:
-            async with asyncio.TaskGroup() as group:
-                group.create_task(fail())
-                with suppress(asyncio.CancelledError):
-                    await asyncio.sleep(5)
-                await asyncio.sleep(3)
-
-        with pytest.raises(PeersterError), EventLoop(network) as loop:
-            loop.start(asyncio_application(main), "n1")
-            loop.run_for(10)
-        started, *errors = map(float, re.findall(r"([\d.]+) s +n1 +(?:app|error) ", report(network).text))
-        assert [round(at - started) for at in errors] == [1, 4]
+    with pytest.raises(PeersterError), EventLoop(network) as loop:
+        loop.start(asyncio_application(main), "n1")
+        loop.run_for(10)
+    started, *errors = map(float, re.findall(r"([\d.]+) s +n1 +(?:app|error) ", report(network).text))
+    assert [round(at - started) for at in errors] == [1, 4]
 
 
 def test_sets_of_tasks_have_a_reproducible_order(network: Network) -> None:

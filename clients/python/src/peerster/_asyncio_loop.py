@@ -399,7 +399,7 @@ class _Loop(asyncio.BaseEventLoop):
 
     def _trace_failure(self, task: asyncio.Task[Any]) -> None:
         """Records an exception now, because it fails the run only later, and only if the program never retrieves it."""
-        is_routine_timeout = isinstance(task._exception, asyncio.TimeoutError) and self._is_awaited(task)
+        is_routine_timeout = isinstance(task._exception, TimeoutError) and self._is_awaited(task)
         if isinstance(task._exception, Exception) and not is_routine_timeout:
             description = f"{describe_exception(task._exception)}, in a background task"
             self.app._loop._trace_error(self.app._task_id, description)
@@ -432,7 +432,7 @@ class _Loop(asyncio.BaseEventLoop):
 
     def _swap_thread_state(self) -> None:
         loop, task, hooks = self._thread_state
-        # The caller can be a task too, for example a Jupyter cell. Since Python 3.14, a thread has one current task.
+        # The caller can be a task too, for example a Jupyter cell. A thread has one current task.
         old_loop = asyncio._get_running_loop()
         if old_task := old_loop and asyncio.current_task(old_loop):
             asyncio._leave_task(old_task.get_loop(), old_task)
@@ -479,7 +479,7 @@ class _Loop(asyncio.BaseEventLoop):
         errors = [task.exception() for task in self._failed_tasks if task._log_traceback and not self._is_awaited(task)]
         errors = [error for error in errors if not isinstance(error, asyncio.CancelledError)]
         if not self.app._loop._is_closed:  # A crash can come between a routine timeout and the code that handles it.
-            for error in [error for error in errors if isinstance(error, asyncio.TimeoutError)]:
+            for error in [error for error in errors if isinstance(error, TimeoutError)]:
                 errors.remove(error)
                 message = f"{self.app.name} stopped before it had handled the timeout of a task"
                 super().default_exception_handler({"message": message, "exception": error})

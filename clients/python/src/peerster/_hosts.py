@@ -23,7 +23,7 @@ def are_different_machines(first: str, second: str) -> bool:
         return False
     try:
         return _resolve(first).isdisjoint(_resolve(second))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
 
 

@@ -75,8 +75,8 @@ def to_log_line(record: logging.LogRecord) -> LogLine:
 
 def describe_exception(error: BaseException) -> str:
     """Returns an exception's first line, and its innermost location outside Peerster and the standard library."""
-    while type(error).__name__ == "ExceptionGroup":  # The message is the same for all errors in a TaskGroup.
-        error = error.args[1][0]
+    while isinstance(error, ExceptionGroup):  # The message is the same for all errors in a TaskGroup.
+        error = error.exceptions[0]
     location = ""
     for frame, line in traceback.walk_tb(error.__traceback__):
         package = str(frame.f_globals.get("__name__")).partition(".")[0]

@@ -6,7 +6,7 @@ represents a field that is unset or a value that this version of the client does
 
 from __future__ import annotations
 
-from enum import Enum
+from enum import StrEnum
 from typing import Literal
 
 EngineName = Literal["emulated", "local", "processes", "attached"]
@@ -22,12 +22,7 @@ StrategyName = Literal["tree", "mongering", "simple"]
 """The name of a built-in dissemination strategy."""
 
 
-class _StrEnum(str, Enum):
-    """Backport of ``enum.StrEnum``, which requires Python 3.11."""
-
-    def __str__(self) -> str:
-        return str(self.value)
-
+class _StrEnum(StrEnum):
     def __repr__(self) -> str:
         return f"{type(self).__name__}.{self.name}"
 

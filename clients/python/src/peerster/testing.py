@@ -15,7 +15,7 @@ import traceback
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, TypedDict, TypeVar
+from typing import Any, Protocol, TypedDict, TypeVar, Unpack
 from urllib.parse import quote
 
 from peerster import aio
@@ -30,9 +30,6 @@ from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.v1.node_pb2 import GetNodeRequest
 from peerster.v1alpha import network_pb2 as pb
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 
 class _CommonNodeKeywords(TypedDict, total=False):

@@ -122,7 +122,7 @@ async def read(source: Any, is_loop: bool) -> Json:
             item = next(iter(source) if is_loop else source)
         else:
             item = await anext(aiter(source) if is_loop else source)
-    except (StopIteration, StopAsyncIteration):
+    except StopIteration, StopAsyncIteration:
         return {"item": "ENDED"}
     except PeersterError as error:
         return to_failure(error)

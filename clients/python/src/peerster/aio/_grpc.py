@@ -54,11 +54,11 @@ def open_channel(address: str, credentials: Credentials) -> Channel:
 
 
 def node_stub(channel: Channel) -> NodeStub:
-    return cast("NodeStub", NodeServiceStub(channel))
+    return NodeServiceStub(channel)
 
 
 def network_stub(channel: Channel) -> NetworkStub:
-    return cast("NetworkStub", NetworkServiceStub(channel))
+    return NetworkServiceStub(channel)
 
 
 BACKGROUND_HINT = "loop over the watch, or pass advance_time=False"
@@ -120,8 +120,6 @@ async def call_without_deadline(
     on_start(pending.cancel)
     try:
         return await asyncio.wait_for(_finish_call(pending), timeout)
-    except asyncio.TimeoutError:  # A different class than TimeoutError in Python 3.10.
-        raise TimeoutError from None
     finally:
         pending.cancel()
 

@@ -16,7 +16,7 @@ from abc import abstractmethod
 from collections import deque
 from collections.abc import AsyncIterator
 from contextlib import suppress
-from typing import Any, TypeVar, cast
+from typing import Self, TypeVar, cast
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration, timeout_seconds
@@ -45,7 +45,6 @@ POLL_RETRY_INTERVAL_SECONDS = 0.25
 """Time after which a failed poll is repeated. The failure usually ends the stream sooner."""
 
 _Item = TypeVar("_Item")
-_Self = TypeVar("_Self", bound="_BaseWatch[Any]")
 
 
 class _Loop(AsyncIterator[_Item]):
@@ -68,7 +67,7 @@ class _BaseWatch(AsyncIterator[_Item]):
         self._items: deque[_Item] = deque()
         self._latest = Update("")
 
-    async def _open(self: _Self, request: pb.WatchRumorsRequest | pb.WatchMembersRequest) -> _Self:
+    async def _open(self, request: pb.WatchRumorsRequest | pb.WatchMembersRequest) -> Self:
         """Starts the receiver, and waits until the subscription is active."""
         with defer_interrupts():
             await flush_loop()
@@ -85,7 +84,7 @@ class _BaseWatch(AsyncIterator[_Item]):
         state = "closed" if subscription.is_closed else "subscribed" if subscription.is_subscribed else "reconnecting"
         return f"<{type(self).__name__} node={self._client.name!r} {state}>"
 
-    async def __aenter__(self: _Self) -> _Self:
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:

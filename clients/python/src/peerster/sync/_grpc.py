@@ -54,7 +54,7 @@ def close_channel(channel: Channel) -> None:
     closer = threading.Thread(target=channel.close, name="peerster-close", daemon=True)
     try:
         closer.start()
-    except RuntimeError:  # Python 3.12 starts no threads from an exit handler.
+    except RuntimeError:  # Python starts no threads while the interpreter is finalizing.
         channel.close()
     else:
         closer.join(_CLOSE_TIMEOUT_SECONDS)

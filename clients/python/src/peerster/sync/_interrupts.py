@@ -85,7 +85,7 @@ class _Deferral:
             (delivered := _thread.allocate_lock()).acquire()
             self._pending[number] = handler, frame, delivered
             # The threading module takes locks that the interrupted code may hold.
-            with suppress(RuntimeError):  # Python 3.12 starts no threads from an exit handler.
+            with suppress(RuntimeError):  # Python starts no threads while the interpreter is finalizing.
                 _thread.start_new_thread(self._enforce, (number, delivered, threading.get_ident()))
             if self._wake is not None:
                 self._wake()

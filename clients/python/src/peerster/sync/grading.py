@@ -6,7 +6,7 @@ from __future__ import annotations
 import traceback
 from collections import Counter
 from collections.abc import Iterable, Callable, Iterable
-from typing import TYPE_CHECKING
+from typing import Unpack
 
 from peerster._creation import NetworkOptions
 from peerster._requests import collection
@@ -15,9 +15,6 @@ from peerster.sync.node import Node
 from peerster.enums import MessageKind, NodeState, Outcome
 from peerster.errors import PeersterError
 from peerster.models import RunResult
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 Scenario = Callable[[Network], Iterable[str]]
 """A function that exercises a network and produces a description of each failure that it finds."""

@@ -17,7 +17,7 @@ from datetime import timedelta
 from functools import partial
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Unpack
 from urllib.parse import quote
 
 import grpc
@@ -51,8 +51,6 @@ from peerster.faults import partition
 from peerster.v1alpha import network_pb2 as pb
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
     from peerster.sync._grpc import UnaryUnaryMultiCallable
 
 _START_TIMEOUT_SECONDS = None

@@ -17,7 +17,7 @@ from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any, TypeVar, cast
+from typing import Self, TypeVar, cast
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration, timeout_seconds
@@ -46,7 +46,6 @@ POLL_RETRY_INTERVAL_SECONDS = 0.25
 """Time after which a failed poll is repeated. The failure usually ends the stream sooner."""
 
 _Item = TypeVar("_Item")
-_Self = TypeVar("_Self", bound="_BaseWatch[Any]")
 
 
 class _Loop(Iterator[_Item]):
@@ -69,7 +68,7 @@ class _BaseWatch(Iterator[_Item]):
         self._items: deque[_Item] = deque()
         self._latest = Update("")
 
-    def _open(self: _Self, request: pb.WatchRumorsRequest | pb.WatchMembersRequest) -> _Self:
+    def _open(self, request: pb.WatchRumorsRequest | pb.WatchMembersRequest) -> Self:
         """Starts the receiver, and waits until the subscription is active."""
         with defer_interrupts():
             flush_loop()
@@ -86,7 +85,7 @@ class _BaseWatch(Iterator[_Item]):
         state = "closed" if subscription.is_closed else "subscribed" if subscription.is_subscribed else "reconnecting"
         return f"<{type(self).__name__} node={self._client.name!r} {state}>"
 
-    def __enter__(self: _Self) -> _Self:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -8,30 +8,30 @@ Most clients need only the first four methods: SendMessage, ListMessages, AddPee
 "Errors and conventions" applies to every method. It follows the methods in node.proto and in the API reference.
 """
 
-import builtins
-import collections.abc
-import google.protobuf.descriptor
-import google.protobuf.duration_pb2
-import google.protobuf.internal.containers
-import google.protobuf.internal.enum_type_wrapper
-import google.protobuf.message
-import google.protobuf.timestamp_pb2
+from collections import abc as _abc
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import duration_pb2 as _duration_pb2
+from google.protobuf import message as _message
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+import builtins as _builtins
 import sys
-import typing
+import typing as _typing
 
-if sys.version_info >= (3, 10):
-    import typing as typing_extensions
+if sys.version_info >= (3, 11):
+    from typing import TypeAlias as _TypeAlias, Never as _Never
 else:
-    import typing_extensions
+    from typing_extensions import TypeAlias as _TypeAlias, Never as _Never
 
-DESCRIPTOR: google.protobuf.descriptor.FileDescriptor
+DESCRIPTOR: _descriptor.FileDescriptor
 
 class _MessageKind:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _MessageKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_MessageKind.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _MessageKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_MessageKind.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     MESSAGE_KIND_UNSPECIFIED: _MessageKind.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     MESSAGE_KIND_RUMOR: _MessageKind.ValueType  # 1
@@ -78,14 +78,14 @@ MESSAGE_KIND_TRUNCATED: MessageKind.ValueType  # 6
 never stored in a log. In a watch, it has the same fields as a reset entry. A single node sets `truncated` in
 Subscribed or ListMessagesResponse instead, which the client libraries convert to this entry.
 """
-global___MessageKind = MessageKind
+Global___MessageKind: _TypeAlias = MessageKind  # noqa: Y015
 
 class _GapReason:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _GapReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_GapReason.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _GapReasonEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_GapReason.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     GAP_REASON_UNSPECIFIED: _GapReason.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     GAP_REASON_UNAVAILABLE: _GapReason.ValueType  # 1
@@ -106,14 +106,14 @@ GAP_REASON_DAMAGED: GapReason.ValueType  # 3
 """The node's record of one message is damaged, and no member has supplied a copy. If a copy arrives later, new reads
 return the message at this offset. Both IDs are 0 for a private message or an unidentified record.
 """
-global___GapReason = GapReason
+Global___GapReason: _TypeAlias = GapReason  # noqa: Y015
 
 class _PeerDialect:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _PeerDialectEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_PeerDialect.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _PeerDialectEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_PeerDialect.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     PEER_DIALECT_UNSPECIFIED: _PeerDialect.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     PEER_DIALECT_COURSE: _PeerDialect.ValueType  # 1
@@ -134,14 +134,14 @@ PEER_DIALECT_REFERENCE: PeerDialect.ValueType  # 2
 """The encoding of the reference implementation, ageapps/Peerster."""
 PEER_DIALECT_PEERSTER: PeerDialect.ValueType  # 3
 """The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions."""
-global___PeerDialect = PeerDialect
+Global___PeerDialect: _TypeAlias = PeerDialect  # noqa: Y015
 
 class _PeerReachability:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _PeerReachabilityEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_PeerReachability.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _PeerReachabilityEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_PeerReachability.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     PEER_REACHABILITY_UNSPECIFIED: _PeerReachability.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     PEER_REACHABILITY_REACHABLE: _PeerReachability.ValueType  # 1
@@ -174,14 +174,14 @@ PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
 """There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
 and has sent too few Statuses to measure their interval.
 """
-global___PeerReachability = PeerReachability
+Global___PeerReachability: _TypeAlias = PeerReachability  # noqa: Y015
 
 class _SyncMode:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _SyncModeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_SyncMode.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _SyncModeEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_SyncMode.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     SYNC_MODE_UNSPECIFIED: _SyncMode.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     SYNC_MODE_ALWAYS: _SyncMode.ValueType  # 1
@@ -202,14 +202,14 @@ SYNC_MODE_INTERVAL: SyncMode.ValueType  # 2
 """Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
 nothing, but a power failure can lose the messages from the last 100 ms.
 """
-global___SyncMode = SyncMode
+Global___SyncMode: _TypeAlias = SyncMode  # noqa: Y015
 
 class _MemberState:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _MemberStateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_MemberState.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _MemberStateEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_MemberState.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     MEMBER_STATE_UNSPECIFIED: _MemberState.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     MEMBER_STATE_ALIVE: _MemberState.ValueType  # 1
@@ -234,14 +234,14 @@ the other side of a partition.
 """
 MEMBER_STATE_LEFT: MemberState.ValueType  # 3
 """The member announced that it is leaving the cluster."""
-global___MemberState = MemberState
+Global___MemberState: _TypeAlias = MemberState  # noqa: Y015
 
 class _MemberChangeReason:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _MemberChangeReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_MemberChangeReason.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _MemberChangeReasonEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_MemberChangeReason.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     MEMBER_CHANGE_REASON_UNSPECIFIED: _MemberChangeReason.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     MEMBER_CHANGE_REASON_JOINED: _MemberChangeReason.ValueType  # 1
@@ -282,14 +282,14 @@ MEMBER_CHANGE_REASON_NAME_CONFLICT: MemberChangeReason.ValueType  # 7
 """The member left because another member with the same name had started earlier."""
 MEMBER_CHANGE_REASON_FORGOTTEN: MemberChangeReason.ValueType  # 8
 """The node removed a failed or departed member from its list. ListMembers no longer returns the member."""
-global___MemberChangeReason = MemberChangeReason
+Global___MemberChangeReason: _TypeAlias = MemberChangeReason  # noqa: Y015
 
 class _SearchEndReason:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _SearchEndReasonEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_SearchEndReason.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _SearchEndReasonEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_SearchEndReason.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     SEARCH_END_REASON_UNSPECIFIED: _SearchEndReason.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     SEARCH_END_REASON_FOUND: _SearchEndReason.ValueType  # 1
@@ -310,14 +310,14 @@ SEARCH_END_REASON_EXHAUSTED: SearchEndReason.ValueType  # 2
 """The last round of the search ended before enough full matches were found."""
 SEARCH_END_REASON_CANCELED: SearchEndReason.ValueType  # 3
 """The search was canceled with CancelSearch."""
-global___SearchEndReason = SearchEndReason
+Global___SearchEndReason: _TypeAlias = SearchEndReason  # noqa: Y015
 
 class _EventKind:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _EventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_EventKind.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _EventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EventKind.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     EVENT_KIND_UNSPECIFIED: _EventKind.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     EVENT_KIND_CLIENT: _EventKind.ValueType  # 1
@@ -444,10 +444,10 @@ EVENT_KIND_JOIN_REFUSED: EventKind.ValueType  # 26
 """The node could not join its cluster. `reason` is `name-in-use` or `membership-disabled`, and `text` is the address
 of the node that refused it.
 """
-global___EventKind = EventKind
+Global___EventKind: _TypeAlias = EventKind  # noqa: Y015
 
-@typing.final
-class SendMessageRequest(google.protobuf.message.Message):
+@_typing.final
+class SendMessageRequest(_message.Message):
     """Request message for NodeService.SendMessage.
 
     A rumor waits while the node's backlog is full, which means that too many of its earlier messages have reached none
@@ -494,24 +494,24 @@ class SendMessageRequest(google.protobuf.message.Message):
       `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata: `replicaCount`, `id`.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    DESTINATION_FIELD_NUMBER: builtins.int
-    REQUEST_ID_FIELD_NUMBER: builtins.int
-    MIN_REPLICAS_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    BEST_EFFORT_FIELD_NUMBER: builtins.int
-    RETRY_ONLY_FIELD_NUMBER: builtins.int
-    text: builtins.str
+    TEXT_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    MIN_REPLICAS_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    TOPIC_FIELD_NUMBER: _builtins.int
+    BEST_EFFORT_FIELD_NUMBER: _builtins.int
+    RETRY_ONLY_FIELD_NUMBER: _builtins.int
+    text: _builtins.str
     """The payload of a text message, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved.
     Exactly one of `text` and `data` is required.
     """
-    data: builtins.bytes
+    data: _builtins.bytes
     """The payload of a binary message, 1 to 8,192 arbitrary bytes. Not supported in the course mode."""
-    destination: builtins.str
+    destination: _builtins.str
     """Optional. The name of the node that should receive the message privately. If empty, the message is published to all
     nodes.
 
@@ -528,7 +528,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     448 KiB are on their way to the destination, the call waits as for a full backlog. If as many are waiting for an
     unreachable destination, the call fails at once.
     """
-    request_id: builtins.str
+    request_id: _builtins.str
     """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
     destination returns the original response and does not publish the message again. The node keeps the last 4,096
     request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
@@ -537,7 +537,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     copy takes up a log offset, so clients see a jump in the offsets. With a `--retention-size` below 8 MiB, only one
     request ID per 2 KiB, and at least 64, survive a restart.
     """
-    min_replicas: builtins.int
+    min_replicas: _builtins.int
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
     node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
     memory if it has no data directory. If 0 or 1, the call does not wait for peers. With membership, a node can rely
@@ -547,12 +547,12 @@ class SendMessageRequest(google.protobuf.message.Message):
     For a private message, 2 waits until the destination has stored and acknowledged the message. The maximum is 1 for
     best-effort and simple messages, and for private messages in the course mode.
     """
-    topic: builtins.str
+    topic: _builtins.str
     """Optional. The topic by which readers can select the message: up to 255 ASCII letters, digits, `.`, `_`, `-`, `/`
     and `:`. Topics are case-sensitive and need not be created. Every node stores every message, whatever its topic.
     Not supported in the course mode. Cannot be combined with `destination`.
     """
-    best_effort: builtins.bool
+    best_effort: _builtins.bool
     """Optional. If true, the private message is sent like a datagram, and can be lost, repeated or reordered. The call
     never waits for a route, the congestion window or the disk. The message itself waits up to 1 s for a route and up
     to 250 ms for the window. After that, the node drops and counts the message, although the call has succeeded.
@@ -563,13 +563,13 @@ class SendMessageRequest(google.protobuf.message.Message):
     A message to the node's own name goes directly to its watchers. A course node treats the message as an ordinary
     private message, and so do the nodes behind it on the route.
     """
-    retry_only: builtins.bool
+    retry_only: _builtins.bool
     """Optional. If true, the call never publishes the message. It only repeats the response or the wait of an earlier call
     with the same `request_id`, which is required. If the node does not have that ID, for example because it has
     restarted without its data, the call fails with MESSAGE_DISCARDED. Use this to check for an acknowledgment.
     """
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum total time to wait for the node to become ready, for a route, for enough neighbors, for room
         in the backlog and the write buffer, and for `min_replicas` replicas. The timeout does not interrupt the write of a
         published message to this node's disk, or the wait for an earlier call with the same `request_id`. If unset, the
@@ -579,56 +579,64 @@ class SendMessageRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        text: builtins.str = ...,
-        data: builtins.bytes = ...,
-        destination: builtins.str = ...,
-        request_id: builtins.str = ...,
-        min_replicas: builtins.int = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
-        topic: builtins.str = ...,
-        best_effort: builtins.bool = ...,
-        retry_only: builtins.bool = ...,
+        text: _builtins.str = ...,
+        data: _builtins.bytes = ...,
+        destination: _builtins.str = ...,
+        request_id: _builtins.str = ...,
+        min_replicas: _builtins.int = ...,
+        timeout: _duration_pb2.Duration | None = ...,
+        topic: _builtins.str = ...,
+        best_effort: _builtins.bool = ...,
+        retry_only: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "retry_only", b"retry_only", "text", b"text", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "payload", b"payload", "text", b"text", "timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["best_effort", b"best_effort", "data", b"data", "destination", b"destination", "min_replicas", b"min_replicas", "payload", b"payload", "request_id", b"request_id", "retry_only", b"retry_only", "text", b"text", "timeout", b"timeout", "topic", b"topic"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["text", "data"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___SendMessageRequest = SendMessageRequest
+Global___SendMessageRequest: _TypeAlias = SendMessageRequest  # noqa: Y015
 
-@typing.final
-class SendMessageResponse(google.protobuf.message.Message):
+@_typing.final
+class SendMessageResponse(_message.Message):
     """Response message for NodeService.SendMessage."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """The name of the node that published the message."""
-    id: builtins.int
+    id: _builtins.int
     """The ID that was assigned to the rumor. Always 0 for simple and private messages."""
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        resume_token: builtins.str = ...,
-        epoch: builtins.str | None = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        resume_token: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "resume_token", b"resume_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___SendMessageResponse = SendMessageResponse
+Global___SendMessageResponse: _TypeAlias = SendMessageResponse  # noqa: Y015
 
-@typing.final
-class ListMessagesRequest(google.protobuf.message.Message):
+@_typing.final
+class ListMessagesRequest(_message.Message):
     """Request message for NodeService.ListMessages.
 
     Errors:
@@ -641,30 +649,30 @@ class ListMessagesRequest(google.protobuf.message.Message):
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    FILTER_FIELD_NUMBER: builtins.int
-    NEWEST_FIRST_FIELD_NUMBER: builtins.int
-    WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    FILTER_FIELD_NUMBER: _builtins.int
+    NEWEST_FIRST_FIELD_NUMBER: _builtins.int
+    WAIT_TIMEOUT_FIELD_NUMBER: _builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
     1,000. A page can be shorter because its size is also limited to about 1 MiB.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
     page is returned. A resume token identifies the message that precedes it, and the page excludes that message in
     both directions. To list backward from the newest message, leave this field empty.
     """
-    newest_first: builtins.bool
+    newest_first: _builtins.bool
     """Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing."""
-    @property
-    def filter(self) -> global___MessageFilter:
+    @_builtins.property
+    def filter(self) -> Global___MessageFilter:
         """Optional. The criteria that messages must match. If unset, all messages are returned."""
 
-    @property
-    def wait_timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def wait_timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
         expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
         while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
@@ -673,66 +681,73 @@ class ListMessagesRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
-        filter: global___MessageFilter | None = ...,
-        newest_first: builtins.bool = ...,
-        wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+        filter: Global___MessageFilter | None = ...,
+        newest_first: _builtins.bool = ...,
+        wait_timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListMessagesRequest = ListMessagesRequest
+Global___ListMessagesRequest: _TypeAlias = ListMessagesRequest  # noqa: Y015
 
-@typing.final
-class ListMessagesResponse(google.protobuf.message.Message):
+@_typing.final
+class ListMessagesResponse(_message.Message):
     """Response message for NodeService.ListMessages."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MESSAGES_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    EXPLANATION_FIELD_NUMBER: builtins.int
-    TRUNCATED_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    MESSAGES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    EXPLANATION_FIELD_NUMBER: _builtins.int
+    TRUNCATED_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
     page can be empty even though more pages follow.
     """
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
     continue without gaps or duplicates.
     """
-    explanation: builtins.str
+    explanation: _builtins.str
     """Experimental. A human-readable explanation of why matching private messages have not reached the node, and of
     reused IDs under which the node is missing a message. Only a network server sets this field, and only if
     `wait_timeout` expired. See NetworkService.Explain.
     """
-    truncated: builtins.bool
+    truncated: _builtins.bool
     """True if the listing reaches the beginning of the log, and retention has deleted older messages that may have matched
     the filter. Set only if `page_token` is empty or, with `newest_first`, on the last page.
     """
-    @property
-    def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
+    @_builtins.property
+    def messages(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeMessage]:
         """The matching messages, oldest first unless `newest_first` was set."""
 
     def __init__(
         self,
         *,
-        messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
-        next_page_token: builtins.str = ...,
-        resume_token: builtins.str = ...,
-        explanation: builtins.str = ...,
-        truncated: builtins.bool | None = ...,
+        messages: _abc.Iterable[Global___NodeMessage] | None = ...,
+        next_page_token: _builtins.str = ...,
+        resume_token: _builtins.str = ...,
+        explanation: _builtins.str = ...,
+        truncated: _builtins.bool | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token", "truncated", b"truncated"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_truncated", b"_truncated", "explanation", b"explanation", "messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token", "truncated", b"truncated"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__truncated: _TypeAlias = _typing.Literal["truncated"]  # noqa: Y015
+    _WhichOneofArgType__truncated: _TypeAlias = _typing.Literal["_truncated", b"_truncated"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__truncated) -> _WhichOneofReturnType__truncated | None: ...
 
-global___ListMessagesResponse = ListMessagesResponse
+Global___ListMessagesResponse: _TypeAlias = ListMessagesResponse  # noqa: Y015
 
-@typing.final
-class AddPeerRequest(google.protobuf.message.Message):
+@_typing.final
+class AddPeerRequest(_message.Message):
     """Request message for NodeService.AddPeer.
 
     Errors:
@@ -741,10 +756,10 @@ class AddPeerRequest(google.protobuf.message.Message):
     - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ADDRESS_FIELD_NUMBER: builtins.int
-    address: builtins.str
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    address: _builtins.str
     """Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`.
 
     A host name stands for all of its addresses except the node's own, and the response contains the first of those
@@ -757,35 +772,42 @@ class AddPeerRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        address: builtins.str = ...,
+        address: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddPeerRequest = AddPeerRequest
+Global___AddPeerRequest: _TypeAlias = AddPeerRequest  # noqa: Y015
 
-@typing.final
-class AddPeerResponse(google.protobuf.message.Message):
+@_typing.final
+class AddPeerResponse(_message.Message):
     """Response message for NodeService.AddPeer."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PEER_FIELD_NUMBER: builtins.int
-    @property
-    def peer(self) -> global___Peer:
+    PEER_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def peer(self) -> Global___Peer:
         """The peer that was added."""
 
     def __init__(
         self,
         *,
-        peer: global___Peer | None = ...,
+        peer: Global___Peer | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["peer", b"peer"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["peer", b"peer"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["peer", b"peer"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["peer", b"peer"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddPeerResponse = AddPeerResponse
+Global___AddPeerResponse: _TypeAlias = AddPeerResponse  # noqa: Y015
 
-@typing.final
-class WatchRumorsRequest(google.protobuf.message.Message):
+@_typing.final
+class WatchRumorsRequest(_message.Message):
     """Request message for NodeService.WatchRumors.
 
     In addition to the log, the stream delivers the matching best-effort messages that arrive while it is open. If the
@@ -812,36 +834,36 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     - FAILED_PRECONDITION (INVALID_STATE): The filter has a topic, but the node is in the course mode.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    FROM_BEGINNING_FIELD_NUMBER: builtins.int
-    FILTER_FIELD_NUMBER: builtins.int
-    PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
-    REPORT_CAUGHT_UP_FIELD_NUMBER: builtins.int
-    IGNORE_FULL_DISK_FIELD_NUMBER: builtins.int
-    resume_token: builtins.str
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    FROM_BEGINNING_FIELD_NUMBER: _builtins.int
+    FILTER_FIELD_NUMBER: _builtins.int
+    PROGRESS_INTERVAL_FIELD_NUMBER: _builtins.int
+    REPORT_CAUGHT_UP_FIELD_NUMBER: _builtins.int
+    IGNORE_FULL_DISK_FIELD_NUMBER: _builtins.int
+    resume_token: _builtins.str
     """Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
     """
-    from_beginning: builtins.bool
+    from_beginning: _builtins.bool
     """Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
     messages. Ignored if `resume_token` is set.
     """
-    report_caught_up: builtins.bool
+    report_caught_up: _builtins.bool
     """Optional. If true, the stream includes one `caught_up` event. See CaughtUp. A watch of all nodes of a network
     (`*`) fails with INVALID_ARGUMENT if this field is set.
     """
-    ignore_full_disk: builtins.bool
+    ignore_full_disk: _builtins.bool
     """Optional. If true, the stream stays open while the node's disk is full, instead of failing with DISK_FULL. Set this
     field if the caller cannot move to another node.
     """
-    @property
-    def filter(self) -> global___MessageFilter:
+    @_builtins.property
+    def filter(self) -> Global___MessageFilter:
         """Optional. The criteria that messages must match. If unset, all messages are delivered."""
 
-    @property
-    def progress_interval(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def progress_interval(self) -> _duration_pb2.Duration:
         """Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
         minimum is 100 ms. If all watched nodes of a network are down or paused, the interval is 20 seconds or twice this
         value, whichever is longer.
@@ -850,218 +872,236 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        resume_token: builtins.str = ...,
-        from_beginning: builtins.bool = ...,
-        filter: global___MessageFilter | None = ...,
-        progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
-        report_caught_up: builtins.bool = ...,
-        ignore_full_disk: builtins.bool | None = ...,
+        resume_token: _builtins.str = ...,
+        from_beginning: _builtins.bool = ...,
+        filter: Global___MessageFilter | None = ...,
+        progress_interval: _duration_pb2.Duration | None = ...,
+        report_caught_up: _builtins.bool = ...,
+        ignore_full_disk: _builtins.bool | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]) -> typing.Literal["ignore_full_disk"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ignore_full_disk", b"_ignore_full_disk", "filter", b"filter", "from_beginning", b"from_beginning", "ignore_full_disk", b"ignore_full_disk", "progress_interval", b"progress_interval", "report_caught_up", b"report_caught_up", "resume_token", b"resume_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__ignore_full_disk: _TypeAlias = _typing.Literal["ignore_full_disk"]  # noqa: Y015
+    _WhichOneofArgType__ignore_full_disk: _TypeAlias = _typing.Literal["_ignore_full_disk", b"_ignore_full_disk"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__ignore_full_disk) -> _WhichOneofReturnType__ignore_full_disk | None: ...
 
-global___WatchRumorsRequest = WatchRumorsRequest
+Global___WatchRumorsRequest: _TypeAlias = WatchRumorsRequest  # noqa: Y015
 
-@typing.final
-class WatchRumorsResponse(google.protobuf.message.Message):
+@_typing.final
+class WatchRumorsResponse(_message.Message):
     """Response message for NodeService.WatchRumors."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SUBSCRIBED_FIELD_NUMBER: builtins.int
-    BATCH_FIELD_NUMBER: builtins.int
-    PROGRESS_FIELD_NUMBER: builtins.int
-    CAUGHT_UP_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    resume_token: builtins.str
+    SUBSCRIBED_FIELD_NUMBER: _builtins.int
+    BATCH_FIELD_NUMBER: _builtins.int
+    PROGRESS_FIELD_NUMBER: _builtins.int
+    CAUGHT_UP_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    resume_token: _builtins.str
     """An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect."""
-    @property
-    def subscribed(self) -> global___Subscribed:
+    @_builtins.property
+    def subscribed(self) -> Global___Subscribed:
         """Confirms that the watch is established. This is always the first response, and every matching message that the
         node accepts afterward is delivered.
         """
 
-    @property
-    def batch(self) -> global___MessageBatch:
+    @_builtins.property
+    def batch(self) -> Global___MessageBatch:
         """One or more messages, in log order."""
 
-    @property
-    def progress(self) -> global___WatchProgress:
+    @_builtins.property
+    def progress(self) -> Global___WatchProgress:
         """A heartbeat that indicates that there are no new matching messages up to `resume_token`."""
 
-    @property
-    def caught_up(self) -> global___CaughtUp:
+    @_builtins.property
+    def caught_up(self) -> Global___CaughtUp:
         """The watch has caught up. Sent once, and only if the request sets `report_caught_up`."""
 
     def __init__(
         self,
         *,
-        subscribed: global___Subscribed | None = ...,
-        batch: global___MessageBatch | None = ...,
-        progress: global___WatchProgress | None = ...,
-        caught_up: global___CaughtUp | None = ...,
-        resume_token: builtins.str = ...,
+        subscribed: Global___Subscribed | None = ...,
+        batch: Global___MessageBatch | None = ...,
+        progress: Global___WatchProgress | None = ...,
+        caught_up: Global___CaughtUp | None = ...,
+        resume_token: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "progress", "caught_up"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["batch", b"batch", "caught_up", b"caught_up", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_event: _TypeAlias = _typing.Literal["subscribed", "batch", "progress", "caught_up"]  # noqa: Y015
+    _WhichOneofArgType_event: _TypeAlias = _typing.Literal["event", b"event"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_event) -> _WhichOneofReturnType_event | None: ...
 
-global___WatchRumorsResponse = WatchRumorsResponse
+Global___WatchRumorsResponse: _TypeAlias = WatchRumorsResponse  # noqa: Y015
 
-@typing.final
-class NodeMessage(google.protobuf.message.Message):
+@_typing.final
+class NodeMessage(_message.Message):
     """A message that a node has accepted into its log."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KIND_FIELD_NUMBER: builtins.int
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    GAP_FIELD_NUMBER: builtins.int
-    RECEIVED_FROM_FIELD_NUMBER: builtins.int
-    ACCEPT_TIME_FIELD_NUMBER: builtins.int
-    OFFSET_FIELD_NUMBER: builtins.int
-    DESTINATION_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    BEST_EFFORT_FIELD_NUMBER: builtins.int
-    kind: global___MessageKind.ValueType
+    KIND_FIELD_NUMBER: _builtins.int
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    TOPIC_FIELD_NUMBER: _builtins.int
+    GAP_FIELD_NUMBER: _builtins.int
+    RECEIVED_FROM_FIELD_NUMBER: _builtins.int
+    ACCEPT_TIME_FIELD_NUMBER: _builtins.int
+    OFFSET_FIELD_NUMBER: _builtins.int
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    BEST_EFFORT_FIELD_NUMBER: _builtins.int
+    kind: Global___MessageKind.ValueType
     """The type of the message: rumor, simple, private, gap or reset."""
-    origin: builtins.str
+    origin: _builtins.str
     """The name of the node that published the message."""
-    id: builtins.int
+    id: _builtins.int
     """The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages.
     For a gap, this is the last skipped ID.
     """
-    text: builtins.str
+    text: _builtins.str
     """The payload of a text message. Reads as an empty string for a binary message, a gap and a reset."""
-    data: builtins.bytes
+    data: _builtins.bytes
     """The payload of a binary message. Unset for a text message, a gap and a reset."""
-    topic: builtins.str
+    topic: _builtins.str
     """The topic of the message. Empty if the message has none."""
-    received_from: builtins.str
+    received_from: _builtins.str
     """The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message."""
-    offset: builtins.int
+    offset: _builtins.int
     """The position of the message in this node's log, starting at 1. The same message can have different offsets on
     different nodes.
     """
-    destination: builtins.str
+    destination: _builtins.str
     """The name of the recipient of a private message. Empty for other messages."""
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """An opaque token for resuming after this message. Pass it as `resume_token` to WatchRumors or as `page_token` to
     ListMessages.
     """
-    node: builtins.str
+    node: _builtins.str
     """Experimental. The name of the node that accepted the message. Set only if the call addresses all nodes of a network
     with `peerster-node: *`.
     """
-    epoch: builtins.str
+    epoch: _builtins.str
     """The sequence of IDs that the rumor belongs to. Together, `origin`, `epoch` and `id` uniquely identify a rumor.
 
     A node draws a random epoch of 16 hexadecimal digits at every start, and its IDs restart at 1.
     In the course mode, the field is not set.
     """
-    best_effort: builtins.bool
+    best_effort: _builtins.bool
     """True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
     and its `resume_token` marks the position that the watch has reached in the log.
     """
-    @property
-    def gap(self) -> global___Gap:
+    @_builtins.property
+    def gap(self) -> Global___Gap:
         """The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
         a message, and precedes the origin's later messages in the log.
         """
 
-    @property
-    def accept_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def accept_time(self) -> _timestamp_pb2.Timestamp:
         """The time at which this node accepted the message."""
 
     def __init__(
         self,
         *,
-        kind: global___MessageKind.ValueType = ...,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        text: builtins.str = ...,
-        data: builtins.bytes = ...,
-        topic: builtins.str = ...,
-        gap: global___Gap | None = ...,
-        received_from: builtins.str = ...,
-        accept_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        offset: builtins.int = ...,
-        destination: builtins.str = ...,
-        resume_token: builtins.str = ...,
-        node: builtins.str = ...,
-        epoch: builtins.str | None = ...,
-        best_effort: builtins.bool = ...,
+        kind: Global___MessageKind.ValueType = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        text: _builtins.str = ...,
+        data: _builtins.bytes = ...,
+        topic: _builtins.str = ...,
+        gap: Global___Gap | None = ...,
+        received_from: _builtins.str = ...,
+        accept_time: _timestamp_pb2.Timestamp | None = ...,
+        offset: _builtins.int = ...,
+        destination: _builtins.str = ...,
+        resume_token: _builtins.str = ...,
+        node: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
+        best_effort: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap", "payload", b"payload", "text", b"text"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "best_effort", b"best_effort", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap", "payload", b"payload", "text", b"text"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "best_effort", b"best_effort", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["text", "data"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___NodeMessage = NodeMessage
+Global___NodeMessage: _TypeAlias = NodeMessage  # noqa: Y015
 
-@typing.final
-class Gap(google.protobuf.message.Message):
+@_typing.final
+class Gap(_message.Message):
     """A range of one origin's rumors that a node has skipped. The node never delivers these rumors. Some of the IDs may
     belong to route rumors, which have no payload.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FIRST_ID_FIELD_NUMBER: builtins.int
-    LAST_ID_FIELD_NUMBER: builtins.int
-    REASON_FIELD_NUMBER: builtins.int
-    first_id: builtins.int
+    FIRST_ID_FIELD_NUMBER: _builtins.int
+    LAST_ID_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    first_id: _builtins.int
     """The first skipped ID."""
-    last_id: builtins.int
+    last_id: _builtins.int
     """The last skipped ID. The origin's next message has a higher ID."""
-    reason: global___GapReason.ValueType
+    reason: Global___GapReason.ValueType
     """The reason why the rumors were skipped."""
     def __init__(
         self,
         *,
-        first_id: builtins.int = ...,
-        last_id: builtins.int = ...,
-        reason: global___GapReason.ValueType = ...,
+        first_id: _builtins.int = ...,
+        last_id: _builtins.int = ...,
+        reason: Global___GapReason.ValueType = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "reason", b"reason"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["first_id", b"first_id", "last_id", b"last_id", "reason", b"reason"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Gap = Gap
+Global___Gap: _TypeAlias = Gap  # noqa: Y015
 
-@typing.final
-class MessageFilter(google.protobuf.message.Message):
+@_typing.final
+class MessageFilter(_message.Message):
     """Criteria for selecting messages. A message must match every field that is set."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    KIND_FIELD_NUMBER: builtins.int
-    CONVERSATION_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    TEXT_CONTAINS_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    KIND_FIELD_NUMBER: _builtins.int
+    CONVERSATION_FIELD_NUMBER: _builtins.int
+    TOPIC_FIELD_NUMBER: _builtins.int
+    TEXT_CONTAINS_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """Optional. Matches only messages that were published by the node with this name."""
-    kind: global___MessageKind.ValueType
+    kind: Global___MessageKind.ValueType
     """Optional. Matches only messages of this type. MESSAGE_KIND_RUMOR also matches gaps, so that a reader of rumors
     cannot miss any unnoticed.
     """
-    conversation: builtins.str
+    conversation: _builtins.str
     """Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
     `kind` must be unset or MESSAGE_KIND_PRIVATE.
     """
-    topic: builtins.str
+    topic: _builtins.str
     """Optional. Matches only rumors with exactly this topic. Gaps also match, because the skipped rumors may have had the
     topic. Not supported in the course mode. Cannot be combined with a filter for private or simple messages.
     """
-    text_contains: builtins.str
+    text_contains: _builtins.str
     """Optional. Matches only messages whose text contains this string, which can have up to 8,192 bytes. The comparison
     ignores letter case in every script, and how an accented letter is encoded: "CAFÉ" finds "café", but "cafe" does
     not. The string has no wildcards, and its spaces count. Binary messages never match. Gaps match, because the
@@ -1073,83 +1113,90 @@ class MessageFilter(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        kind: global___MessageKind.ValueType = ...,
-        conversation: builtins.str = ...,
-        topic: builtins.str = ...,
-        text_contains: builtins.str = ...,
+        origin: _builtins.str = ...,
+        kind: Global___MessageKind.ValueType = ...,
+        conversation: _builtins.str = ...,
+        topic: _builtins.str = ...,
+        text_contains: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "text_contains", b"text_contains", "topic", b"topic"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["conversation", b"conversation", "kind", b"kind", "origin", b"origin", "text_contains", b"text_contains", "topic", b"topic"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MessageFilter = MessageFilter
+Global___MessageFilter: _TypeAlias = MessageFilter  # noqa: Y015
 
-@typing.final
-class Peer(google.protobuf.message.Message):
+@_typing.final
+class Peer(_message.Message):
     """A neighbor with which a node exchanges packets directly."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ADDRESS_FIELD_NUMBER: builtins.int
-    CONFIGURED_FIELD_NUMBER: builtins.int
-    LAST_HEARD_TIME_FIELD_NUMBER: builtins.int
-    DIALECT_FIELD_NUMBER: builtins.int
-    NAME_FIELD_NUMBER: builtins.int
-    REACHABILITY_FIELD_NUMBER: builtins.int
-    address: builtins.str
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    CONFIGURED_FIELD_NUMBER: _builtins.int
+    LAST_HEARD_TIME_FIELD_NUMBER: _builtins.int
+    DIALECT_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    REACHABILITY_FIELD_NUMBER: _builtins.int
+    address: _builtins.str
     """The peer's gossip address, as `ip:port`."""
-    configured: builtins.bool
+    configured: _builtins.bool
     """True if a user added the peer. False if the node discovered the peer from an incoming packet."""
-    dialect: global___PeerDialect.ValueType
+    dialect: Global___PeerDialect.ValueType
     """The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected."""
-    name: builtins.str
+    name: _builtins.str
     """The name that the peer has announced. Empty if the name is unknown. Nodes of the EPFL course (CS-438) do not announce
     their names.
     """
-    reachability: global___PeerReachability.ValueType
+    reachability: Global___PeerReachability.ValueType
     """Whether the peer responds, as far as the existing traffic shows."""
-    @property
-    def last_heard_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def last_heard_time(self) -> _timestamp_pb2.Timestamp:
         """The time at which the node last received a packet from the peer. Unset if no packet has been received."""
 
     def __init__(
         self,
         *,
-        address: builtins.str = ...,
-        configured: builtins.bool = ...,
-        last_heard_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        dialect: global___PeerDialect.ValueType = ...,
-        name: builtins.str = ...,
-        reachability: global___PeerReachability.ValueType = ...,
+        address: _builtins.str = ...,
+        configured: _builtins.bool = ...,
+        last_heard_time: _timestamp_pb2.Timestamp | None = ...,
+        dialect: Global___PeerDialect.ValueType = ...,
+        name: _builtins.str = ...,
+        reachability: Global___PeerReachability.ValueType = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["last_heard_time", b"last_heard_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["last_heard_time", b"last_heard_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Peer = Peer
+Global___Peer: _TypeAlias = Peer  # noqa: Y015
 
-@typing.final
-class Subscribed(google.protobuf.message.Message):
+@_typing.final
+class Subscribed(_message.Message):
     """The first response of WatchRumors and WatchEvents, which confirms that the watch is established."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    LOG_RESET_FIELD_NUMBER: builtins.int
-    VIRTUAL_TIME_FIELD_NUMBER: builtins.int
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    TRUNCATED_FIELD_NUMBER: builtins.int
-    log_reset: builtins.bool
+    LOG_RESET_FIELD_NUMBER: _builtins.int
+    VIRTUAL_TIME_FIELD_NUMBER: _builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    TRUNCATED_FIELD_NUMBER: _builtins.int
+    log_reset: _builtins.bool
     """True if the resume token belongs to a different log, for example because the node restarted without its data or was
     restored from a backup. In that case, the stream starts at the beginning of the current log.
     """
-    virtual_time: builtins.bool
+    virtual_time: _builtins.bool
     """Experimental. True if the node runs in an emulated network. By default, virtual time advances only while a call is
     waiting, for example AwaitRumors or ListMessages with `wait_timeout`. WatchRumors never advances virtual time.
     """
-    truncated: builtins.bool
+    truncated: _builtins.bool
     """True if the stream starts at the beginning of the log, because of `from_beginning` or `log_reset`, and retention has
     deleted older messages that may have matched the filter. Set only by WatchRumors on a single node.
     """
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[Global___VersionVectorEntry]:
         """The rumors that precede the start of the stream. Set only by WatchRumors on a single node, and only if the stream
         starts with new messages. After a later `log_reset`, a client can skip these rumors as old if they have an epoch.
         """
@@ -1157,26 +1204,30 @@ class Subscribed(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        log_reset: builtins.bool = ...,
-        virtual_time: builtins.bool = ...,
-        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
-        truncated: builtins.bool | None = ...,
+        log_reset: _builtins.bool = ...,
+        virtual_time: _builtins.bool = ...,
+        version_vector: _abc.Iterable[Global___VersionVectorEntry] | None = ...,
+        truncated: _builtins.bool | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_truncated", b"_truncated", "log_reset", b"log_reset", "truncated", b"truncated", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_truncated", b"_truncated"]) -> typing.Literal["truncated"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_truncated", b"_truncated", "truncated", b"truncated"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_truncated", b"_truncated", "log_reset", b"log_reset", "truncated", b"truncated", "version_vector", b"version_vector", "virtual_time", b"virtual_time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__truncated: _TypeAlias = _typing.Literal["truncated"]  # noqa: Y015
+    _WhichOneofArgType__truncated: _TypeAlias = _typing.Literal["_truncated", b"_truncated"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__truncated) -> _WhichOneofReturnType__truncated | None: ...
 
-global___Subscribed = Subscribed
+Global___Subscribed: _TypeAlias = Subscribed  # noqa: Y015
 
-@typing.final
-class MessageBatch(google.protobuf.message.Message):
+@_typing.final
+class MessageBatch(_message.Message):
     """A group of messages that is delivered in one WatchRumors response."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MESSAGES_FIELD_NUMBER: builtins.int
-    @property
-    def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
+    MESSAGES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def messages(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeMessage]:
         """The messages, in log order. A batch contains the messages that are ready when it is sent, at least 1 and at most
         1,024. The node never delays a message to fill a batch.
         """
@@ -1184,26 +1235,30 @@ class MessageBatch(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
+        messages: _abc.Iterable[Global___NodeMessage] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["messages", b"messages"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["messages", b"messages"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MessageBatch = MessageBatch
+Global___MessageBatch: _TypeAlias = MessageBatch  # noqa: Y015
 
-@typing.final
-class WatchProgress(google.protobuf.message.Message):
+@_typing.final
+class WatchProgress(_message.Message):
     """A heartbeat that WatchRumors sends while the stream is idle."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PENDING_MESSAGE_FIELD_NUMBER: builtins.int
-    STALL_DURATION_FIELD_NUMBER: builtins.int
-    pending_message: builtins.str
+    PENDING_MESSAGE_FIELD_NUMBER: _builtins.int
+    STALL_DURATION_FIELD_NUMBER: _builtins.int
+    pending_message: _builtins.str
     """Experimental. A description of a matching message that would arrive if virtual time advanced. Set only in an
     emulated network, and only if no fault blocks the message.
     """
-    @property
-    def stall_duration(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def stall_duration(self) -> _duration_pb2.Duration:
         """Experimental. The real time for which the heartbeats of this stream have reported a pending message without any
         change in virtual time. A growing value indicates that no client is advancing the clock.
         """
@@ -1211,16 +1266,19 @@ class WatchProgress(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        pending_message: builtins.str = ...,
-        stall_duration: google.protobuf.duration_pb2.Duration | None = ...,
+        pending_message: _builtins.str = ...,
+        stall_duration: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["stall_duration", b"stall_duration"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["pending_message", b"pending_message", "stall_duration", b"stall_duration"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["stall_duration", b"stall_duration"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["pending_message", b"pending_message", "stall_duration", b"stall_duration"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___WatchProgress = WatchProgress
+Global___WatchProgress: _TypeAlias = WatchProgress  # noqa: Y015
 
-@typing.final
-class CaughtUp(google.protobuf.message.Message):
+@_typing.final
+class CaughtUp(_message.Message):
     """The marker that a watch has delivered the node's log and the messages that the node was missing from its reachable
     neighbors. A restarted application can wait for the marker before it acts on the state that it has rebuilt.
 
@@ -1233,30 +1291,35 @@ class CaughtUp(google.protobuf.message.Message):
     known to be missing. In an emulated network, these times are virtual, and the watch does not advance the clock.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CaughtUp = CaughtUp
+Global___CaughtUp: _TypeAlias = CaughtUp  # noqa: Y015
 
-@typing.final
-class VersionVectorEntry(google.protobuf.message.Message):
+@_typing.final
+class VersionVectorEntry(_message.Message):
     """An entry in a version vector, which summarizes the rumors that a node has from one origin."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    LAST_ID_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    LAST_ID_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """The name of the node that published the rumors."""
-    last_id: builtins.int
+    last_id: _builtins.int
     """The highest ID up to which every rumor from the origin is present. A value of 0 means that the first rumor is
     missing.
     """
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). A version vector has one entry
     per origin and epoch, and GetVersionVector lists the latest epoch that the node has seen last. AwaitRumorsRequest
     describes the meaning of a request that omits the epoch.
@@ -1264,28 +1327,32 @@ class VersionVectorEntry(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        last_id: builtins.int = ...,
-        epoch: builtins.str | None = ...,
+        origin: _builtins.str = ...,
+        last_id: _builtins.int = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___VersionVectorEntry = VersionVectorEntry
+Global___VersionVectorEntry: _TypeAlias = VersionVectorEntry  # noqa: Y015
 
-@typing.final
-class PacketCount(google.protobuf.message.Message):
+@_typing.final
+class PacketCount(_message.Message):
     """Traffic counters for one packet type."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KIND_FIELD_NUMBER: builtins.int
-    PACKETS_IN_FIELD_NUMBER: builtins.int
-    BYTES_IN_FIELD_NUMBER: builtins.int
-    PACKETS_OUT_FIELD_NUMBER: builtins.int
-    BYTES_OUT_FIELD_NUMBER: builtins.int
-    kind: builtins.str
+    KIND_FIELD_NUMBER: _builtins.int
+    PACKETS_IN_FIELD_NUMBER: _builtins.int
+    BYTES_IN_FIELD_NUMBER: _builtins.int
+    PACKETS_OUT_FIELD_NUMBER: _builtins.int
+    BYTES_OUT_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
     """The packet type: `rumor`, `status`, `bundle`, `tree`, `strategy_message`, `simple`, `private`, `data_request`,
     `data_reply`, `search_request`, `search_reply`, `route_request`, `route_reply`, `route_ack`, `flood_status`,
     `handshake`,
@@ -1293,255 +1360,279 @@ class PacketCount(google.protobuf.message.Message):
     types. A packet that is split into fragments is counted only as those fragments. With a cluster key, `encryption`
     counts the datagrams that carry no packet, which are session handshakes and acknowledgments.
     """
-    packets_in: builtins.int
+    packets_in: _builtins.int
     """The number of datagrams that were received and successfully decoded."""
-    bytes_in: builtins.int
+    bytes_in: _builtins.int
     """The total size of the received datagrams, in bytes."""
-    packets_out: builtins.int
+    packets_out: _builtins.int
     """The number of datagrams that were passed to the socket for sending."""
-    bytes_out: builtins.int
+    bytes_out: _builtins.int
     """The total size of the sent datagrams, in bytes."""
     def __init__(
         self,
         *,
-        kind: builtins.str = ...,
-        packets_in: builtins.int = ...,
-        bytes_in: builtins.int = ...,
-        packets_out: builtins.int = ...,
-        bytes_out: builtins.int = ...,
+        kind: _builtins.str = ...,
+        packets_in: _builtins.int = ...,
+        bytes_in: _builtins.int = ...,
+        packets_out: _builtins.int = ...,
+        bytes_out: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["bytes_in", b"bytes_in", "bytes_out", b"bytes_out", "kind", b"kind", "packets_in", b"packets_in", "packets_out", b"packets_out"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_in", b"bytes_in", "bytes_out", b"bytes_out", "kind", b"kind", "packets_in", b"packets_in", "packets_out", b"packets_out"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PacketCount = PacketCount
+Global___PacketCount: _TypeAlias = PacketCount  # noqa: Y015
 
-@typing.final
-class DropCount(google.protobuf.message.Message):
+@_typing.final
+class DropCount(_message.Message):
     """The number of packets that a node dropped for one reason."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REASON_FIELD_NUMBER: builtins.int
-    COUNT_FIELD_NUMBER: builtins.int
-    reason: builtins.str
+    REASON_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    reason: _builtins.str
     """The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/reference/protocol.md for
     all reasons.
     """
-    count: builtins.int
+    count: _builtins.int
     """The number of packets that were dropped for this reason."""
     def __init__(
         self,
         *,
-        reason: builtins.str = ...,
-        count: builtins.int = ...,
+        reason: _builtins.str = ...,
+        count: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["count", b"count", "reason", b"reason"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "reason", b"reason"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DropCount = DropCount
+Global___DropCount: _TypeAlias = DropCount  # noqa: Y015
 
-@typing.final
-class Counters(google.protobuf.message.Message):
+@_typing.final
+class Counters(_message.Message):
     """Cumulative traffic counters since the node started."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PACKETS_FIELD_NUMBER: builtins.int
-    DROPS_FIELD_NUMBER: builtins.int
-    SEND_ERROR_COUNT_FIELD_NUMBER: builtins.int
-    RECEIVE_BUFFER_ERROR_COUNT_FIELD_NUMBER: builtins.int
-    send_error_count: builtins.int
+    PACKETS_FIELD_NUMBER: _builtins.int
+    DROPS_FIELD_NUMBER: _builtins.int
+    SEND_ERROR_COUNT_FIELD_NUMBER: _builtins.int
+    RECEIVE_BUFFER_ERROR_COUNT_FIELD_NUMBER: _builtins.int
+    send_error_count: _builtins.int
     """The number of datagrams that the socket failed to send."""
-    receive_buffer_error_count: builtins.int
+    receive_buffer_error_count: _builtins.int
     """The number of datagrams lost to UDP receive buffer overflows since the node started. The count covers all processes
     on the machine. Unset if the operating system does not report this value.
     """
-    @property
-    def packets(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___PacketCount]:
+    @_builtins.property
+    def packets(self) -> _containers.RepeatedCompositeFieldContainer[Global___PacketCount]:
         """The traffic counters for each packet type. Types without any traffic are omitted."""
 
-    @property
-    def drops(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___DropCount]:
+    @_builtins.property
+    def drops(self) -> _containers.RepeatedCompositeFieldContainer[Global___DropCount]:
         """The number of dropped packets for each reason. Reasons that have not occurred are omitted."""
 
     def __init__(
         self,
         *,
-        packets: collections.abc.Iterable[global___PacketCount] | None = ...,
-        drops: collections.abc.Iterable[global___DropCount] | None = ...,
-        send_error_count: builtins.int = ...,
-        receive_buffer_error_count: builtins.int | None = ...,
+        packets: _abc.Iterable[Global___PacketCount] | None = ...,
+        drops: _abc.Iterable[Global___DropCount] | None = ...,
+        send_error_count: _builtins.int = ...,
+        receive_buffer_error_count: _builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count", "receive_buffer_error_count", b"receive_buffer_error_count"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count", "drops", b"drops", "packets", b"packets", "receive_buffer_error_count", b"receive_buffer_error_count", "send_error_count", b"send_error_count"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count"]) -> typing.Literal["receive_buffer_error_count"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count", "receive_buffer_error_count", b"receive_buffer_error_count"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count", "drops", b"drops", "packets", b"packets", "receive_buffer_error_count", b"receive_buffer_error_count", "send_error_count", b"send_error_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__receive_buffer_error_count: _TypeAlias = _typing.Literal["receive_buffer_error_count"]  # noqa: Y015
+    _WhichOneofArgType__receive_buffer_error_count: _TypeAlias = _typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__receive_buffer_error_count) -> _WhichOneofReturnType__receive_buffer_error_count | None: ...
 
-global___Counters = Counters
+Global___Counters: _TypeAlias = Counters  # noqa: Y015
 
-@typing.final
-class Setting(google.protobuf.message.Message):
+@_typing.final
+class Setting(_message.Message):
     """A configurable protocol parameter and its current value."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    VALUE_FIELD_NUMBER: builtins.int
-    UNIT_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    VALUE_FIELD_NUMBER: _builtins.int
+    UNIT_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the setting, as listed in docs/reference/settings.md."""
-    value: builtins.float
+    value: _builtins.float
     """The value of the setting, in the unit given by `unit`."""
-    unit: builtins.str
+    unit: _builtins.str
     """The unit of the value, for example `ms`."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        value: builtins.float = ...,
-        unit: builtins.str = ...,
+        name: _builtins.str = ...,
+        value: _builtins.float = ...,
+        unit: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name", "unit", b"unit", "value", b"value"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "unit", b"unit", "value", b"value"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Setting = Setting
+Global___Setting: _TypeAlias = Setting  # noqa: Y015
 
-@typing.final
-class GetNodeRequest(google.protobuf.message.Message):
+@_typing.final
+class GetNodeRequest(_message.Message):
     """Request message for NodeService.GetNode."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetNodeRequest = GetNodeRequest
+Global___GetNodeRequest: _TypeAlias = GetNodeRequest  # noqa: Y015
 
-@typing.final
-class GetNodeResponse(google.protobuf.message.Message):
+@_typing.final
+class GetNodeResponse(_message.Message):
     """Response message for NodeService.GetNode."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    SCOPE_FIELD_NUMBER: builtins.int
-    scope: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    SCOPE_FIELD_NUMBER: _builtins.int
+    scope: _builtins.str
     """The scope of the caller's credentials: `read`, `write` or `admin`. Empty if the node has no access control."""
-    @property
-    def node(self) -> global___Node:
+    @_builtins.property
+    def node(self) -> Global___Node:
         """The current state of the node."""
 
     def __init__(
         self,
         *,
-        node: global___Node | None = ...,
-        scope: builtins.str = ...,
+        node: Global___Node | None = ...,
+        scope: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["node", b"node"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["node", b"node", "scope", b"scope"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["node", b"node"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["node", b"node", "scope", b"scope"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetNodeResponse = GetNodeResponse
+Global___GetNodeResponse: _TypeAlias = GetNodeResponse  # noqa: Y015
 
-@typing.final
-class Node(google.protobuf.message.Message):
+@_typing.final
+class Node(_message.Message):
     """The identity, settings and counters of a node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    INCARNATION_FIELD_NUMBER: builtins.int
-    GOSSIP_ADDRESS_FIELD_NUMBER: builtins.int
-    UI_ADDRESS_FIELD_NUMBER: builtins.int
-    VERSION_FIELD_NUMBER: builtins.int
-    STRATEGY_FIELD_NUMBER: builtins.int
-    SETTINGS_FIELD_NUMBER: builtins.int
-    START_TIME_FIELD_NUMBER: builtins.int
-    COUNTERS_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    OLDEST_OFFSET_FIELD_NUMBER: builtins.int
-    STORAGE_FIELD_NUMBER: builtins.int
-    CLUSTER_FIELD_NUMBER: builtins.int
-    COURSE_FIELD_NUMBER: builtins.int
-    STALLS_FIELD_NUMBER: builtins.int
-    MEMBERSHIP_FIELD_NUMBER: builtins.int
-    ENCRYPTED_FIELD_NUMBER: builtins.int
-    CURRENT_TIME_FIELD_NUMBER: builtins.int
-    NEWEST_OFFSET_FIELD_NUMBER: builtins.int
-    BACKLOG_COUNT_FIELD_NUMBER: builtins.int
-    BACKLOG_FULL_FIELD_NUMBER: builtins.int
-    UNCONFIRMED_PRIVATE_MESSAGES_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    INCARNATION_FIELD_NUMBER: _builtins.int
+    GOSSIP_ADDRESS_FIELD_NUMBER: _builtins.int
+    UI_ADDRESS_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    STRATEGY_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
+    START_TIME_FIELD_NUMBER: _builtins.int
+    COUNTERS_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    OLDEST_OFFSET_FIELD_NUMBER: _builtins.int
+    STORAGE_FIELD_NUMBER: _builtins.int
+    CLUSTER_FIELD_NUMBER: _builtins.int
+    COURSE_FIELD_NUMBER: _builtins.int
+    STALLS_FIELD_NUMBER: _builtins.int
+    MEMBERSHIP_FIELD_NUMBER: _builtins.int
+    ENCRYPTED_FIELD_NUMBER: _builtins.int
+    CURRENT_TIME_FIELD_NUMBER: _builtins.int
+    NEWEST_OFFSET_FIELD_NUMBER: _builtins.int
+    BACKLOG_COUNT_FIELD_NUMBER: _builtins.int
+    BACKLOG_FULL_FIELD_NUMBER: _builtins.int
+    UNCONFIRMED_PRIVATE_MESSAGES_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the node, which is also the origin of the messages that it publishes."""
-    incarnation: builtins.str
+    incarnation: _builtins.str
     """The identifier of the node's log. The identifier changes on every start, unless the node restores its log from a
     data directory.
     """
-    gossip_address: builtins.str
+    gossip_address: _builtins.str
     """The UDP address (`ip:port`) at which other nodes can reach this node. Pass this address to AddPeer on another node."""
-    ui_address: builtins.str
+    ui_address: _builtins.str
     """The TCP address (`ip:port`) on which the node serves this API."""
-    version: builtins.str
+    version: _builtins.str
     """The version of Peerster that the node is running."""
-    strategy: builtins.str
+    strategy: _builtins.str
     """The node's dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy. Empty if an
     embedding application supplied an unnamed strategy.
     """
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """A token for the current end of the log. Pass it to WatchRumors to receive every message that is accepted after this
     call.
     """
-    oldest_offset: builtins.int
+    oldest_offset: _builtins.int
     """The offset of the oldest message in the log. If the log is empty, this is the offset that the next message will
     have.
     """
-    cluster: builtins.str
+    cluster: _builtins.str
     """The name of the node's cluster. Empty if the node was started without cluster options."""
-    course: builtins.bool
+    course: _builtins.bool
     """Whether the node is in the course mode, in which it uses the packets of the EPFL course (CS-438). That mode has no
     epochs, topics or binary payloads. See docs/concepts/course-mode.md.
     """
-    encrypted: builtins.bool
+    encrypted: _builtins.bool
     """True if the node encrypts and authenticates its gossip traffic with a cluster key."""
-    newest_offset: builtins.int
+    newest_offset: _builtins.int
     """The offset of the newest message in the log, or 0 if the node has not accepted any message."""
-    backlog_count: builtins.int
+    backlog_count: _builtins.int
     """The size of the backlog: the number of the node's own stored messages that no reachable peer is known to have.
     Private messages do not count. Without a reachable peer, the backlog includes all of the node's own stored messages,
     but is never full.
     """
-    backlog_full: builtins.bool
+    backlog_full: _builtins.bool
     """True while SendMessage and BatchSendMessages wait because the backlog has reached its limit."""
-    @property
-    def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Setting]:
+    @_builtins.property
+    def settings(self) -> _containers.RepeatedCompositeFieldContainer[Global___Setting]:
         """The effective values of all protocol settings."""
 
-    @property
-    def start_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def start_time(self) -> _timestamp_pb2.Timestamp:
         """The time at which the node started."""
 
-    @property
-    def counters(self) -> global___Counters:
+    @_builtins.property
+    def counters(self) -> Global___Counters:
         """The traffic counters since the node started."""
 
-    @property
-    def storage(self) -> global___NodeStorage:
+    @_builtins.property
+    def storage(self) -> Global___NodeStorage:
         """The node's storage configuration. Unset if the node keeps its messages only in memory."""
 
-    @property
-    def stalls(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___ReplicationStall]:
+    @_builtins.property
+    def stalls(self) -> _containers.RepeatedCompositeFieldContainer[Global___ReplicationStall]:
         """The origins on which the node stays behind a peer without progress, oldest first. The list is empty if replication
         is healthy. If many origins are stalled, the list is a sample of up to 64 origins per peer.
         """
 
-    @property
-    def membership(self) -> global___MembershipSummary:
+    @_builtins.property
+    def membership(self) -> Global___MembershipSummary:
         """A summary of the node's view of its cluster. Unset if the node runs without membership."""
 
-    @property
-    def current_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def current_time(self) -> _timestamp_pb2.Timestamp:
         """The current time on the node's clock, which is virtual in an emulated network. Use it to compute rates from the
         counters, and ages from the node's other timestamps.
         """
 
-    @property
-    def unconfirmed_private_messages(self) -> global___UnconfirmedPrivateMessages:
+    @_builtins.property
+    def unconfirmed_private_messages(self) -> Global___UnconfirmedPrivateMessages:
         """The private messages that the node may still send or retransmit, including those that it relays. Unset if there are
         none. Best-effort messages do not count.
         """
@@ -1549,202 +1640,225 @@ class Node(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        incarnation: builtins.str = ...,
-        gossip_address: builtins.str = ...,
-        ui_address: builtins.str = ...,
-        version: builtins.str = ...,
-        strategy: builtins.str = ...,
-        settings: collections.abc.Iterable[global___Setting] | None = ...,
-        start_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        counters: global___Counters | None = ...,
-        resume_token: builtins.str = ...,
-        oldest_offset: builtins.int = ...,
-        storage: global___NodeStorage | None = ...,
-        cluster: builtins.str = ...,
-        course: builtins.bool = ...,
-        stalls: collections.abc.Iterable[global___ReplicationStall] | None = ...,
-        membership: global___MembershipSummary | None = ...,
-        encrypted: builtins.bool = ...,
-        current_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        newest_offset: builtins.int = ...,
-        backlog_count: builtins.int = ...,
-        backlog_full: builtins.bool = ...,
-        unconfirmed_private_messages: global___UnconfirmedPrivateMessages | None = ...,
+        name: _builtins.str = ...,
+        incarnation: _builtins.str = ...,
+        gossip_address: _builtins.str = ...,
+        ui_address: _builtins.str = ...,
+        version: _builtins.str = ...,
+        strategy: _builtins.str = ...,
+        settings: _abc.Iterable[Global___Setting] | None = ...,
+        start_time: _timestamp_pb2.Timestamp | None = ...,
+        counters: Global___Counters | None = ...,
+        resume_token: _builtins.str = ...,
+        oldest_offset: _builtins.int = ...,
+        storage: Global___NodeStorage | None = ...,
+        cluster: _builtins.str = ...,
+        course: _builtins.bool = ...,
+        stalls: _abc.Iterable[Global___ReplicationStall] | None = ...,
+        membership: Global___MembershipSummary | None = ...,
+        encrypted: _builtins.bool = ...,
+        current_time: _timestamp_pb2.Timestamp | None = ...,
+        newest_offset: _builtins.int = ...,
+        backlog_count: _builtins.int = ...,
+        backlog_full: _builtins.bool = ...,
+        unconfirmed_private_messages: Global___UnconfirmedPrivateMessages | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage", "unconfirmed_private_messages", b"unconfirmed_private_messages"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "unconfirmed_private_messages", b"unconfirmed_private_messages", "version", b"version"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage", "unconfirmed_private_messages", b"unconfirmed_private_messages"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "unconfirmed_private_messages", b"unconfirmed_private_messages", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Node = Node
+Global___Node: _TypeAlias = Node  # noqa: Y015
 
-@typing.final
-class UnconfirmedPrivateMessages(google.protobuf.message.Message):
+@_typing.final
+class UnconfirmedPrivateMessages(_message.Message):
     """The confirmations that a node is waiting for. Without them, the node sends its private messages again."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NEXT_HOPS_FIELD_NUMBER: builtins.int
-    DESTINATIONS_FIELD_NUMBER: builtins.int
-    @property
-    def next_hops(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    NEXT_HOPS_FIELD_NUMBER: _builtins.int
+    DESTINATIONS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def next_hops(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The addresses (`ip:port`) of the neighbors that have yet to confirm a message as its next hop."""
 
-    @property
-    def destinations(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def destinations(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the nodes that have yet to confirm a message as its destination."""
 
     def __init__(
         self,
         *,
-        next_hops: collections.abc.Iterable[builtins.str] | None = ...,
-        destinations: collections.abc.Iterable[builtins.str] | None = ...,
+        next_hops: _abc.Iterable[_builtins.str] | None = ...,
+        destinations: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["destinations", b"destinations", "next_hops", b"next_hops"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["destinations", b"destinations", "next_hops", b"next_hops"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___UnconfirmedPrivateMessages = UnconfirmedPrivateMessages
+Global___UnconfirmedPrivateMessages: _TypeAlias = UnconfirmedPrivateMessages  # noqa: Y015
 
-@typing.final
-class MembershipSummary(google.protobuf.message.Message):
+@_typing.final
+class MembershipSummary(_message.Message):
     """A summary of a node's view of its cluster. The member counts include the node itself."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class TagsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class TagsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.str
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.str = ...,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    JOINED_FIELD_NUMBER: builtins.int
-    ALIVE_COUNT_FIELD_NUMBER: builtins.int
-    FAILED_COUNT_FIELD_NUMBER: builtins.int
-    LEFT_COUNT_FIELD_NUMBER: builtins.int
-    NEIGHBOR_COUNT_FIELD_NUMBER: builtins.int
-    TAGS_FIELD_NUMBER: builtins.int
-    joined: builtins.bool
+    JOINED_FIELD_NUMBER: _builtins.int
+    ALIVE_COUNT_FIELD_NUMBER: _builtins.int
+    FAILED_COUNT_FIELD_NUMBER: _builtins.int
+    LEFT_COUNT_FIELD_NUMBER: _builtins.int
+    NEIGHBOR_COUNT_FIELD_NUMBER: _builtins.int
+    TAGS_FIELD_NUMBER: _builtins.int
+    joined: _builtins.bool
     """True if the node has reached a seed node or needs none, for example because it is a seed node itself."""
-    alive_count: builtins.int
+    alive_count: _builtins.int
     """The number of members that are alive."""
-    failed_count: builtins.int
+    failed_count: _builtins.int
     """The number of members that have failed and have not been forgotten yet."""
-    left_count: builtins.int
+    left_count: _builtins.int
     """The number of members that have left and have not been forgotten yet."""
-    neighbor_count: builtins.int
+    neighbor_count: _builtins.int
     """The number of members to which the node has a working member link."""
-    @property
-    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+    @_builtins.property
+    def tags(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """The node's own tags."""
 
     def __init__(
         self,
         *,
-        joined: builtins.bool = ...,
-        alive_count: builtins.int = ...,
-        failed_count: builtins.int = ...,
-        left_count: builtins.int = ...,
-        neighbor_count: builtins.int = ...,
-        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        joined: _builtins.bool = ...,
+        alive_count: _builtins.int = ...,
+        failed_count: _builtins.int = ...,
+        left_count: _builtins.int = ...,
+        neighbor_count: _builtins.int = ...,
+        tags: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["alive_count", b"alive_count", "failed_count", b"failed_count", "joined", b"joined", "left_count", b"left_count", "neighbor_count", b"neighbor_count", "tags", b"tags"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["alive_count", b"alive_count", "failed_count", b"failed_count", "joined", b"joined", "left_count", b"left_count", "neighbor_count", b"neighbor_count", "tags", b"tags"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MembershipSummary = MembershipSummary
+Global___MembershipSummary: _TypeAlias = MembershipSummary  # noqa: Y015
 
-@typing.final
-class ReplicationStall(google.protobuf.message.Message):
+@_typing.final
+class ReplicationStall(_message.Message):
     """An origin from which a node has accepted nothing for at least 20 seconds, although a peer has more of its rumors."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    PEER_FIELD_NUMBER: builtins.int
-    LAST_ID_FIELD_NUMBER: builtins.int
-    PEER_LAST_ID_FIELD_NUMBER: builtins.int
-    DURATION_FIELD_NUMBER: builtins.int
-    CAUSE_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    PEER_FIELD_NUMBER: _builtins.int
+    LAST_ID_FIELD_NUMBER: _builtins.int
+    PEER_LAST_ID_FIELD_NUMBER: _builtins.int
+    DURATION_FIELD_NUMBER: _builtins.int
+    CAUSE_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """The name of the node that published the rumors."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumors were published. Not set in the course mode."""
-    peer: builtins.str
+    peer: _builtins.str
     """The gossip address (`ip:port`) of the peer that is furthest ahead."""
-    last_id: builtins.int
+    last_id: _builtins.int
     """The highest ID that this node has reached. The node is waiting for the next ID."""
-    peer_last_id: builtins.int
+    peer_last_id: _builtins.int
     """The highest ID that the peer has reached."""
-    cause: builtins.str
+    cause: _builtins.str
     """The likely cause: `not-received`, `history-unavailable`, `peer-unreachable`, `origins-full`, `storage` or
     `rejected`. Later versions may add causes.
     """
-    description: builtins.str
+    description: _builtins.str
     """A human-readable explanation of the cause."""
-    @property
-    def duration(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration:
         """The time for which the node has been behind without progress."""
 
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        epoch: builtins.str | None = ...,
-        peer: builtins.str = ...,
-        last_id: builtins.int = ...,
-        peer_last_id: builtins.int = ...,
-        duration: google.protobuf.duration_pb2.Duration | None = ...,
-        cause: builtins.str = ...,
-        description: builtins.str = ...,
+        origin: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
+        peer: _builtins.str = ...,
+        last_id: _builtins.int = ...,
+        peer_last_id: _builtins.int = ...,
+        duration: _duration_pb2.Duration | None = ...,
+        cause: _builtins.str = ...,
+        description: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "duration", b"duration", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "cause", b"cause", "description", b"description", "duration", b"duration", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin", "peer", b"peer", "peer_last_id", b"peer_last_id"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "duration", b"duration", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "cause", b"cause", "description", b"description", "duration", b"duration", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin", "peer", b"peer", "peer_last_id", b"peer_last_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___ReplicationStall = ReplicationStall
+Global___ReplicationStall: _TypeAlias = ReplicationStall  # noqa: Y015
 
-@typing.final
-class NodeStorage(google.protobuf.message.Message):
+@_typing.final
+class NodeStorage(_message.Message):
     """The configuration of a node's persistent log."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DATA_DIRECTORY_FIELD_NUMBER: builtins.int
-    SYNC_MODE_FIELD_NUMBER: builtins.int
-    FULL_FIELD_NUMBER: builtins.int
-    STALLED_FIELD_NUMBER: builtins.int
-    data_directory: builtins.str
+    DATA_DIRECTORY_FIELD_NUMBER: _builtins.int
+    SYNC_MODE_FIELD_NUMBER: _builtins.int
+    FULL_FIELD_NUMBER: _builtins.int
+    STALLED_FIELD_NUMBER: _builtins.int
+    data_directory: _builtins.str
     """The path of the node's data directory."""
-    sync_mode: global___SyncMode.ValueType
+    sync_mode: Global___SyncMode.ValueType
     """The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
     met.
     """
-    full: builtins.bool
+    full: _builtins.bool
     """True while the disk is full. The node accepts no messages until space becomes available."""
-    stalled: builtins.bool
+    stalled: _builtins.bool
     """True while a write has been pending for more than 5 seconds. Clients see no new messages until it completes."""
     def __init__(
         self,
         *,
-        data_directory: builtins.str = ...,
-        sync_mode: global___SyncMode.ValueType = ...,
-        full: builtins.bool = ...,
-        stalled: builtins.bool = ...,
+        data_directory: _builtins.str = ...,
+        sync_mode: Global___SyncMode.ValueType = ...,
+        full: _builtins.bool = ...,
+        stalled: _builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "full", b"full", "stalled", b"stalled", "sync_mode", b"sync_mode"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["data_directory", b"data_directory", "full", b"full", "stalled", b"stalled", "sync_mode", b"sync_mode"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NodeStorage = NodeStorage
+Global___NodeStorage: _TypeAlias = NodeStorage  # noqa: Y015
 
-@typing.final
-class BatchSendMessagesRequest(google.protobuf.message.Message):
+@_typing.final
+class BatchSendMessagesRequest(_message.Message):
     """Request message for NodeService.BatchSendMessages.
 
     A batch that starts while the backlog is not full is accepted completely, so the backlog can exceed its limit by one
@@ -1785,41 +1899,41 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
     - UNIMPLEMENTED (UNSUPPORTED): The node runs an external program, which accepts only one message at a time.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TEXTS_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    REQUEST_ID_FIELD_NUMBER: builtins.int
-    MIN_REPLICAS_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    topic: builtins.str
+    TEXTS_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    TOPIC_FIELD_NUMBER: _builtins.int
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    MIN_REPLICAS_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    topic: _builtins.str
     """Optional. The topic of all messages in the batch (see `SendMessageRequest.topic`). Not supported in the course
     mode.
     """
-    request_id: builtins.str
+    request_id: _builtins.str
     """Optional. An idempotency key of up to 128 characters for the whole batch. Repeating a request with the same ID,
     payloads and topic returns the original response and publishes nothing. A batch counts as one of the 4,096 request
     IDs that the node keeps for this method and SendMessage together.
     """
-    min_replicas: builtins.int
+    min_replicas: _builtins.int
     """Optional. The number of nodes that must have every message of the batch before the call returns, counting this node
     and its direct peers. If 0 or 1, the call does not wait for peers.
     """
-    @property
-    def texts(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def texts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The payloads of 1 to 1,000 text messages, each 1 to 8,192 bytes of UTF-8. Exactly one of `texts` and `data` is
         required. The whole request must fit in 4 MiB.
         """
 
-    @property
-    def data(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
+    @_builtins.property
+    def data(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bytes]:
         """The payloads of 1 to 1,000 binary messages, each 1 to 8,192 arbitrary bytes. Not supported in the course mode.
         Cannot be combined with `texts`.
         """
 
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum total time for the waits of the call (see `SendMessageRequest.timeout`). If unset, the call
         waits until its deadline.
         """
@@ -1827,73 +1941,85 @@ class BatchSendMessagesRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        texts: collections.abc.Iterable[builtins.str] | None = ...,
-        data: collections.abc.Iterable[builtins.bytes] | None = ...,
-        topic: builtins.str = ...,
-        request_id: builtins.str = ...,
-        min_replicas: builtins.int = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        texts: _abc.Iterable[_builtins.str] | None = ...,
+        data: _abc.Iterable[_builtins.bytes] | None = ...,
+        topic: _builtins.str = ...,
+        request_id: _builtins.str = ...,
+        min_replicas: _builtins.int = ...,
+        timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["data", b"data", "min_replicas", b"min_replicas", "request_id", b"request_id", "texts", b"texts", "timeout", b"timeout", "topic", b"topic"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "min_replicas", b"min_replicas", "request_id", b"request_id", "texts", b"texts", "timeout", b"timeout", "topic", b"topic"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___BatchSendMessagesRequest = BatchSendMessagesRequest
+Global___BatchSendMessagesRequest: _TypeAlias = BatchSendMessagesRequest  # noqa: Y015
 
-@typing.final
-class BatchSendMessagesResponse(google.protobuf.message.Message):
+@_typing.final
+class BatchSendMessagesResponse(_message.Message):
     """Response message for NodeService.BatchSendMessages."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    FIRST_ID_FIELD_NUMBER: builtins.int
-    LAST_ID_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    FIRST_ID_FIELD_NUMBER: _builtins.int
+    LAST_ID_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """The name of the node that published the messages."""
-    first_id: builtins.int
+    first_id: _builtins.int
     """The ID of the first rumor. The payload at index `i` has the ID `first_id + i`. Always 0 in simple mode."""
-    last_id: builtins.int
+    last_id: _builtins.int
     """The ID of the last rumor. Pass it to AwaitRumors with `origin` and `epoch` to wait for the whole batch.
     Always 0 in simple mode.
     """
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """An opaque token for the log position after the last message. Pass it to WatchRumors to receive all later messages."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumors were published (see `NodeMessage.epoch`). Not set in the course mode."""
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        first_id: builtins.int = ...,
-        last_id: builtins.int = ...,
-        resume_token: builtins.str = ...,
-        epoch: builtins.str | None = ...,
+        origin: _builtins.str = ...,
+        first_id: _builtins.int = ...,
+        last_id: _builtins.int = ...,
+        resume_token: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "first_id", b"first_id", "last_id", b"last_id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "first_id", b"first_id", "last_id", b"last_id", "origin", b"origin", "resume_token", b"resume_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___BatchSendMessagesResponse = BatchSendMessagesResponse
+Global___BatchSendMessagesResponse: _TypeAlias = BatchSendMessagesResponse  # noqa: Y015
 
-@typing.final
-class Heartbeat(google.protobuf.message.Message):
+@_typing.final
+class Heartbeat(_message.Message):
     """A response that a stream sends after 10 seconds of real time without another response, so that proxies do not close
     the stream. It is never the first response. Clients must skip heartbeats and any kind of response that they do not
     know.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Heartbeat = Heartbeat
+Global___Heartbeat: _TypeAlias = Heartbeat  # noqa: Y015
 
-@typing.final
-class RemovePeerRequest(google.protobuf.message.Message):
+@_typing.final
+class RemovePeerRequest(_message.Message):
     """Request message for NodeService.RemovePeer.
 
     Errors:
@@ -1901,133 +2027,154 @@ class RemovePeerRequest(google.protobuf.message.Message):
     - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ADDRESS_FIELD_NUMBER: builtins.int
-    address: builtins.str
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    address: _builtins.str
     """Required. The gossip address of the peer to remove, as `host:port` or `[ipv6]:port`."""
     def __init__(
         self,
         *,
-        address: builtins.str = ...,
+        address: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RemovePeerRequest = RemovePeerRequest
+Global___RemovePeerRequest: _TypeAlias = RemovePeerRequest  # noqa: Y015
 
-@typing.final
-class RemovePeerResponse(google.protobuf.message.Message):
+@_typing.final
+class RemovePeerResponse(_message.Message):
     """Response message for NodeService.RemovePeer."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RemovePeerResponse = RemovePeerResponse
+Global___RemovePeerResponse: _TypeAlias = RemovePeerResponse  # noqa: Y015
 
-@typing.final
-class ListPeersRequest(google.protobuf.message.Message):
+@_typing.final
+class ListPeersRequest(_message.Message):
     """Request message for NodeService.ListPeers."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of peers to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListPeers response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListPeersRequest = ListPeersRequest
+Global___ListPeersRequest: _TypeAlias = ListPeersRequest  # noqa: Y015
 
-@typing.final
-class ListPeersResponse(google.protobuf.message.Message):
+@_typing.final
+class ListPeersResponse(_message.Message):
     """Response message for NodeService.ListPeers."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PEERS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    PEERS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def peers(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Peer]:
+    @_builtins.property
+    def peers(self) -> _containers.RepeatedCompositeFieldContainer[Global___Peer]:
         """The node's peers. Configured peers come first, in the order in which they were added, followed by discovered peers."""
 
     def __init__(
         self,
         *,
-        peers: collections.abc.Iterable[global___Peer] | None = ...,
-        next_page_token: builtins.str = ...,
+        peers: _abc.Iterable[Global___Peer] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["next_page_token", b"next_page_token", "peers", b"peers"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "peers", b"peers"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListPeersResponse = ListPeersResponse
+Global___ListPeersResponse: _TypeAlias = ListPeersResponse  # noqa: Y015
 
-@typing.final
-class Member(google.protobuf.message.Message):
+@_typing.final
+class Member(_message.Message):
     """A member of a cluster, as seen by one node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class TagsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class TagsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.str
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.str = ...,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    NAME_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    ADDRESS_FIELD_NUMBER: builtins.int
-    STATE_FIELD_NUMBER: builtins.int
-    REASON_FIELD_NUMBER: builtins.int
-    CHANGE_TIME_FIELD_NUMBER: builtins.int
-    TAGS_FIELD_NUMBER: builtins.int
-    NEIGHBORS_FIELD_NUMBER: builtins.int
-    LOCAL_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    CHANGE_TIME_FIELD_NUMBER: _builtins.int
+    TAGS_FIELD_NUMBER: _builtins.int
+    NEIGHBORS_FIELD_NUMBER: _builtins.int
+    LOCAL_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the member. A list contains each name at most once."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The member's epoch, which changes at every start (see `NodeMessage.epoch`)."""
-    address: builtins.str
+    address: _builtins.str
     """The member's gossip address, as `ip:port`. On the emulated and local engines, this is the member's name."""
-    state: global___MemberState.ValueType
+    state: Global___MemberState.ValueType
     """The current state of the member."""
-    reason: global___MemberChangeReason.ValueType
+    reason: Global___MemberChangeReason.ValueType
     """The reason for the last change of the member's state or epoch. An update of its tags does not change this field."""
-    local: builtins.bool
+    local: _builtins.bool
     """True if the member is the node that serves the call."""
-    @property
-    def change_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def change_time(self) -> _timestamp_pb2.Timestamp:
         """The time at which this node saw the last change of the member's state or epoch."""
 
-    @property
-    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+    @_builtins.property
+    def tags(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """The member's tags, for example `role: worker`."""
 
-    @property
-    def neighbors(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def neighbors(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the members to which this member has a member link, in ascending order. Empty unless the member is
         alive. WatchMembers does not report changes that affect only this field.
         """
@@ -2035,65 +2182,76 @@ class Member(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        epoch: builtins.str = ...,
-        address: builtins.str = ...,
-        state: global___MemberState.ValueType = ...,
-        reason: global___MemberChangeReason.ValueType = ...,
-        change_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
-        neighbors: collections.abc.Iterable[builtins.str] | None = ...,
-        local: builtins.bool = ...,
+        name: _builtins.str = ...,
+        epoch: _builtins.str = ...,
+        address: _builtins.str = ...,
+        state: Global___MemberState.ValueType = ...,
+        reason: Global___MemberChangeReason.ValueType = ...,
+        change_time: _timestamp_pb2.Timestamp | None = ...,
+        tags: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        neighbors: _abc.Iterable[_builtins.str] | None = ...,
+        local: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["change_time", b"change_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["address", b"address", "change_time", b"change_time", "epoch", b"epoch", "local", b"local", "name", b"name", "neighbors", b"neighbors", "reason", b"reason", "state", b"state", "tags", b"tags"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["change_time", b"change_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "change_time", b"change_time", "epoch", b"epoch", "local", b"local", "name", b"name", "neighbors", b"neighbors", "reason", b"reason", "state", b"state", "tags", b"tags"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Member = Member
+Global___Member: _TypeAlias = Member  # noqa: Y015
 
-@typing.final
-class MemberFilter(google.protobuf.message.Message):
+@_typing.final
+class MemberFilter(_message.Message):
     """Criteria for selecting members. A member must match every field that is set."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class TagsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class TagsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.str
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.str = ...,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    STATES_FIELD_NUMBER: builtins.int
-    TAGS_FIELD_NUMBER: builtins.int
-    @property
-    def states(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[global___MemberState.ValueType]:
+    STATES_FIELD_NUMBER: _builtins.int
+    TAGS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def states(self) -> _containers.RepeatedScalarFieldContainer[Global___MemberState.ValueType]:
         """Optional. Matches only members that are in one of these states."""
 
-    @property
-    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+    @_builtins.property
+    def tags(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """Optional. Matches only members that have all of these tags, with exactly these values."""
 
     def __init__(
         self,
         *,
-        states: collections.abc.Iterable[global___MemberState.ValueType] | None = ...,
-        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        states: _abc.Iterable[Global___MemberState.ValueType] | None = ...,
+        tags: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["states", b"states", "tags", b"tags"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["states", b"states", "tags", b"tags"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MemberFilter = MemberFilter
+Global___MemberFilter: _TypeAlias = MemberFilter  # noqa: Y015
 
-@typing.final
-class ListMembersRequest(google.protobuf.message.Message):
+@_typing.final
+class ListMembersRequest(_message.Message):
     """Request message for NodeService.ListMembers.
 
     Errors:
@@ -2103,27 +2261,27 @@ class ListMembersRequest(google.protobuf.message.Message):
       `revision` is set.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    FILTER_FIELD_NUMBER: builtins.int
-    REVISION_FIELD_NUMBER: builtins.int
-    WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    FILTER_FIELD_NUMBER: _builtins.int
+    REVISION_FIELD_NUMBER: _builtins.int
+    WAIT_TIMEOUT_FIELD_NUMBER: _builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of members to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListMembers response. If empty, the first page is returned."""
-    revision: builtins.str
+    revision: _builtins.str
     """Optional. The `revision` from an earlier ListMembers or WatchMembers response. Required if `wait_timeout` is set."""
-    @property
-    def filter(self) -> global___MemberFilter:
+    @_builtins.property
+    def filter(self) -> Global___MemberFilter:
         """Optional. The criteria that members must match. If unset, all members are returned."""
 
-    @property
-    def wait_timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def wait_timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum time to wait until the node's revision differs from `revision` (long polling). A change to
         any member ends the wait, regardless of the filter. If the timeout expires, the call returns the unchanged list. On
         an emulated network, the timeout is in virtual time, which advances while the call waits.
@@ -2132,47 +2290,54 @@ class ListMembersRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
-        filter: global___MemberFilter | None = ...,
-        revision: builtins.str = ...,
-        wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+        filter: Global___MemberFilter | None = ...,
+        revision: _builtins.str = ...,
+        wait_timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "page_size", b"page_size", "page_token", b"page_token", "revision", b"revision", "wait_timeout", b"wait_timeout"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["filter", b"filter", "page_size", b"page_size", "page_token", b"page_token", "revision", b"revision", "wait_timeout", b"wait_timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListMembersRequest = ListMembersRequest
+Global___ListMembersRequest: _TypeAlias = ListMembersRequest  # noqa: Y015
 
-@typing.final
-class ListMembersResponse(google.protobuf.message.Message):
+@_typing.final
+class ListMembersResponse(_message.Message):
     """Response message for NodeService.ListMembers."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MEMBERS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    REVISION_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    MEMBERS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    REVISION_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    revision: builtins.str
+    revision: _builtins.str
     """An opaque token that changes with every change that WatchMembers reports."""
-    @property
-    def members(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Member]:
+    @_builtins.property
+    def members(self) -> _containers.RepeatedCompositeFieldContainer[Global___Member]:
         """The matching members, ordered by name."""
 
     def __init__(
         self,
         *,
-        members: collections.abc.Iterable[global___Member] | None = ...,
-        next_page_token: builtins.str = ...,
-        revision: builtins.str = ...,
+        members: _abc.Iterable[Global___Member] | None = ...,
+        next_page_token: _builtins.str = ...,
+        revision: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["members", b"members", "next_page_token", b"next_page_token", "revision", b"revision"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["members", b"members", "next_page_token", b"next_page_token", "revision", b"revision"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListMembersResponse = ListMembersResponse
+Global___ListMembersResponse: _TypeAlias = ListMembersResponse  # noqa: Y015
 
-@typing.final
-class WatchMembersRequest(google.protobuf.message.Message):
+@_typing.final
+class WatchMembersRequest(_message.Message):
     """Request message for NodeService.WatchMembers.
 
     Errors:
@@ -2181,117 +2346,133 @@ class WatchMembersRequest(google.protobuf.message.Message):
     - UNAVAILABLE (CLOSED): The node shut down.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___WatchMembersRequest = WatchMembersRequest
+Global___WatchMembersRequest: _TypeAlias = WatchMembersRequest  # noqa: Y015
 
-@typing.final
-class WatchMembersResponse(google.protobuf.message.Message):
+@_typing.final
+class WatchMembersResponse(_message.Message):
     """Response message for NodeService.WatchMembers."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SNAPSHOT_FIELD_NUMBER: builtins.int
-    CHANGE_FIELD_NUMBER: builtins.int
-    HEARTBEAT_FIELD_NUMBER: builtins.int
-    REVISION_FIELD_NUMBER: builtins.int
-    VIRTUAL_TIME_FIELD_NUMBER: builtins.int
-    revision: builtins.str
+    SNAPSHOT_FIELD_NUMBER: _builtins.int
+    CHANGE_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    REVISION_FIELD_NUMBER: _builtins.int
+    VIRTUAL_TIME_FIELD_NUMBER: _builtins.int
+    revision: _builtins.str
     """The node's revision after this response (see `ListMembersResponse.revision`)."""
-    virtual_time: builtins.bool
+    virtual_time: _builtins.bool
     """Experimental. True if the node runs in an emulated network (see `Subscribed.virtual_time`)."""
-    @property
-    def snapshot(self) -> global___MemberSnapshot:
+    @_builtins.property
+    def snapshot(self) -> Global___MemberSnapshot:
         """The complete list of members, which replaces everything that the client has received before. This is always the
         first response.
         """
 
-    @property
-    def change(self) -> global___MemberChange:
+    @_builtins.property
+    def change(self) -> Global___MemberChange:
         """A change to one member."""
 
-    @property
-    def heartbeat(self) -> global___Heartbeat:
+    @_builtins.property
+    def heartbeat(self) -> Global___Heartbeat:
         """Keeps an idle stream open. The other fields repeat the previous response."""
 
     def __init__(
         self,
         *,
-        snapshot: global___MemberSnapshot | None = ...,
-        change: global___MemberChange | None = ...,
-        heartbeat: global___Heartbeat | None = ...,
-        revision: builtins.str = ...,
-        virtual_time: builtins.bool = ...,
+        snapshot: Global___MemberSnapshot | None = ...,
+        change: Global___MemberChange | None = ...,
+        heartbeat: Global___Heartbeat | None = ...,
+        revision: _builtins.str = ...,
+        virtual_time: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["change", b"change", "event", b"event", "heartbeat", b"heartbeat", "snapshot", b"snapshot"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["change", b"change", "event", b"event", "heartbeat", b"heartbeat", "revision", b"revision", "snapshot", b"snapshot", "virtual_time", b"virtual_time"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["snapshot", "change", "heartbeat"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["change", b"change", "event", b"event", "heartbeat", b"heartbeat", "snapshot", b"snapshot"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change", b"change", "event", b"event", "heartbeat", b"heartbeat", "revision", b"revision", "snapshot", b"snapshot", "virtual_time", b"virtual_time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_event: _TypeAlias = _typing.Literal["snapshot", "change", "heartbeat"]  # noqa: Y015
+    _WhichOneofArgType_event: _TypeAlias = _typing.Literal["event", b"event"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_event) -> _WhichOneofReturnType_event | None: ...
 
-global___WatchMembersResponse = WatchMembersResponse
+Global___WatchMembersResponse: _TypeAlias = WatchMembersResponse  # noqa: Y015
 
-@typing.final
-class MemberSnapshot(google.protobuf.message.Message):
+@_typing.final
+class MemberSnapshot(_message.Message):
     """The members of a cluster at one point in time."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MEMBERS_FIELD_NUMBER: builtins.int
-    MISSED_CHANGE_COUNT_FIELD_NUMBER: builtins.int
-    missed_change_count: builtins.int
+    MEMBERS_FIELD_NUMBER: _builtins.int
+    MISSED_CHANGE_COUNT_FIELD_NUMBER: _builtins.int
+    missed_change_count: _builtins.int
     """The number of changes that this snapshot replaces because the client was reading too slowly. Always 0 in the first
     snapshot of a stream.
     """
-    @property
-    def members(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Member]:
+    @_builtins.property
+    def members(self) -> _containers.RepeatedCompositeFieldContainer[Global___Member]:
         """All members, ordered by name."""
 
     def __init__(
         self,
         *,
-        members: collections.abc.Iterable[global___Member] | None = ...,
-        missed_change_count: builtins.int = ...,
+        members: _abc.Iterable[Global___Member] | None = ...,
+        missed_change_count: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["members", b"members", "missed_change_count", b"missed_change_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["members", b"members", "missed_change_count", b"missed_change_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MemberSnapshot = MemberSnapshot
+Global___MemberSnapshot: _TypeAlias = MemberSnapshot  # noqa: Y015
 
-@typing.final
-class MemberChange(google.protobuf.message.Message):
+@_typing.final
+class MemberChange(_message.Message):
     """A change to one member of a cluster."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MEMBER_FIELD_NUMBER: builtins.int
-    REASON_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    reason: global___MemberChangeReason.ValueType
+    MEMBER_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    reason: Global___MemberChangeReason.ValueType
     """The reason for this change."""
-    @property
-    def member(self) -> global___Member:
+    @_builtins.property
+    def member(self) -> Global___Member:
         """The member after the change. If the reason is MEMBER_CHANGE_REASON_FORGOTTEN, this is the removed member."""
 
-    @property
-    def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def time(self) -> _timestamp_pb2.Timestamp:
         """The time at which the node saw this change."""
 
     def __init__(
         self,
         *,
-        member: global___Member | None = ...,
-        reason: global___MemberChangeReason.ValueType = ...,
-        time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        member: Global___Member | None = ...,
+        reason: Global___MemberChangeReason.ValueType = ...,
+        time: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["member", b"member", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["member", b"member", "reason", b"reason", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["member", b"member", "time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["member", b"member", "reason", b"reason", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MemberChange = MemberChange
+Global___MemberChange: _TypeAlias = MemberChange  # noqa: Y015
 
-@typing.final
-class JoinRequest(google.protobuf.message.Message):
+@_typing.final
+class JoinRequest(_message.Message):
     """Request message for NodeService.Join.
 
     Errors:
@@ -2304,18 +2485,18 @@ class JoinRequest(google.protobuf.message.Message):
       respond. The node keeps trying the addresses in the background.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ADDRESSES_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    @property
-    def addresses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    ADDRESSES_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def addresses(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Required. The gossip addresses of 1 to 64 members, as `host:port` or `[ipv6]:port`. A host name stands for all of
         its addresses. In a testbed network, a node's name also serves as an address.
         """
 
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum time to wait for a response. The default is 10 seconds or three times the failure detection
         time, whichever is longer. On an emulated network, the timeout is in virtual time, which advances while the call
         waits. The timeout includes the DNS lookups, and a slow lookup does not delay the other addresses.
@@ -2324,23 +2505,26 @@ class JoinRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        addresses: collections.abc.Iterable[builtins.str] | None = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        addresses: _abc.Iterable[_builtins.str] | None = ...,
+        timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["addresses", b"addresses", "timeout", b"timeout"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["addresses", b"addresses", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___JoinRequest = JoinRequest
+Global___JoinRequest: _TypeAlias = JoinRequest  # noqa: Y015
 
-@typing.final
-class JoinResponse(google.protobuf.message.Message):
+@_typing.final
+class JoinResponse(_message.Message):
     """Response message for NodeService.Join."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REACHED_ADDRESSES_FIELD_NUMBER: builtins.int
-    @property
-    def reached_addresses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    REACHED_ADDRESSES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def reached_addresses(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The addresses that the node had reached when the call returned, with host names resolved. Empty only if all
         addresses belong to this node, so every node of a cluster can be given the same request.
         """
@@ -2348,14 +2532,18 @@ class JoinResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        reached_addresses: collections.abc.Iterable[builtins.str] | None = ...,
+        reached_addresses: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["reached_addresses", b"reached_addresses"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reached_addresses", b"reached_addresses"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___JoinResponse = JoinResponse
+Global___JoinResponse: _TypeAlias = JoinResponse  # noqa: Y015
 
-@typing.final
-class UpdateTagsRequest(google.protobuf.message.Message):
+@_typing.final
+class UpdateTagsRequest(_message.Message):
     """Request message for NodeService.UpdateTags.
 
     Errors:
@@ -2365,85 +2553,101 @@ class UpdateTagsRequest(google.protobuf.message.Message):
       tags would exceed 512 bytes. In the last case, the metadata contains `limit`.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class TagsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class TagsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.str
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.str = ...,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    TAGS_FIELD_NUMBER: builtins.int
-    REMOVE_KEYS_FIELD_NUMBER: builtins.int
-    @property
-    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+    TAGS_FIELD_NUMBER: _builtins.int
+    REMOVE_KEYS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def tags(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """Optional. The tags to add or overwrite. A key consists of ASCII letters, digits, `.`, `_`, `-` and `/`, and starts
         with a letter or digit. A value is any text without control characters, and may be empty. All tags of a node must
         fit in 512 bytes, where each tag counts as its key, its value and two more bytes.
         """
 
-    @property
-    def remove_keys(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def remove_keys(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The keys of the tags to remove. Keys that the node does not have are ignored."""
 
     def __init__(
         self,
         *,
-        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
-        remove_keys: collections.abc.Iterable[builtins.str] | None = ...,
+        tags: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        remove_keys: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["remove_keys", b"remove_keys", "tags", b"tags"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["remove_keys", b"remove_keys", "tags", b"tags"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___UpdateTagsRequest = UpdateTagsRequest
+Global___UpdateTagsRequest: _TypeAlias = UpdateTagsRequest  # noqa: Y015
 
-@typing.final
-class UpdateTagsResponse(google.protobuf.message.Message):
+@_typing.final
+class UpdateTagsResponse(_message.Message):
     """Response message for NodeService.UpdateTags."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class TagsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class TagsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.str
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.str = ...,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    TAGS_FIELD_NUMBER: builtins.int
-    @property
-    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+    TAGS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def tags(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """All tags of the node after the update."""
 
     def __init__(
         self,
         *,
-        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
+        tags: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["tags", b"tags"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["tags", b"tags"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___UpdateTagsResponse = UpdateTagsResponse
+Global___UpdateTagsResponse: _TypeAlias = UpdateTagsResponse  # noqa: Y015
 
-@typing.final
-class ForceLeaveRequest(google.protobuf.message.Message):
+@_typing.final
+class ForceLeaveRequest(_message.Message):
     """Request message for NodeService.ForceLeave.
 
     Errors:
@@ -2454,34 +2658,43 @@ class ForceLeaveRequest(google.protobuf.message.Message):
     - NOT_FOUND (UNKNOWN_NODE): This node has neither a member nor a lost address with that name.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """Required. The name of the failed member."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
+        name: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ForceLeaveRequest = ForceLeaveRequest
+Global___ForceLeaveRequest: _TypeAlias = ForceLeaveRequest  # noqa: Y015
 
-@typing.final
-class ForceLeaveResponse(google.protobuf.message.Message):
+@_typing.final
+class ForceLeaveResponse(_message.Message):
     """Response message for NodeService.ForceLeave."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ForceLeaveResponse = ForceLeaveResponse
+Global___ForceLeaveResponse: _TypeAlias = ForceLeaveResponse  # noqa: Y015
 
-@typing.final
-class SearchFilesRequest(google.protobuf.message.Message):
+@_typing.final
+class SearchFilesRequest(_message.Message):
     """Request message for NodeService.SearchFiles.
 
     Errors:
@@ -2493,22 +2706,22 @@ class SearchFilesRequest(google.protobuf.message.Message):
     - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KEYWORDS_FIELD_NUMBER: builtins.int
-    BUDGET_FIELD_NUMBER: builtins.int
-    SEARCH_ID_FIELD_NUMBER: builtins.int
-    budget: builtins.int
+    KEYWORDS_FIELD_NUMBER: _builtins.int
+    BUDGET_FIELD_NUMBER: _builtins.int
+    SEARCH_ID_FIELD_NUMBER: _builtins.int
+    budget: _builtins.int
     """Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
     search, which widens until it finds two full matches or has reached every node. In the course mode, that search
     starts with a budget of 2 and doubles it every second, up to 32. Ignored if `search_id` is set.
     """
-    search_id: builtins.int
+    search_id: _builtins.int
     """Optional. The ID of an existing search to follow, starting from its first match. If set, `keywords` and `budget`
     are ignored.
     """
-    @property
-    def keywords(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def keywords(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Up to 64 keywords to search for, with up to 8,192 bytes in total. A file matches if its name contains any keyword.
         Matching is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set,
         in which case the keywords are ignored.
@@ -2517,136 +2730,156 @@ class SearchFilesRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        keywords: collections.abc.Iterable[builtins.str] | None = ...,
-        budget: builtins.int = ...,
-        search_id: builtins.int = ...,
+        keywords: _abc.Iterable[_builtins.str] | None = ...,
+        budget: _builtins.int = ...,
+        search_id: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["budget", b"budget", "keywords", b"keywords", "search_id", b"search_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["budget", b"budget", "keywords", b"keywords", "search_id", b"search_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___SearchFilesRequest = SearchFilesRequest
+Global___SearchFilesRequest: _TypeAlias = SearchFilesRequest  # noqa: Y015
 
-@typing.final
-class SearchFilesResponse(google.protobuf.message.Message):
+@_typing.final
+class SearchFilesResponse(_message.Message):
     """Response message for NodeService.SearchFiles."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    STARTED_FIELD_NUMBER: builtins.int
-    FOUND_FIELD_NUMBER: builtins.int
-    ENDED_FIELD_NUMBER: builtins.int
-    HEARTBEAT_FIELD_NUMBER: builtins.int
-    @property
-    def started(self) -> global___SearchStarted:
+    STARTED_FIELD_NUMBER: _builtins.int
+    FOUND_FIELD_NUMBER: _builtins.int
+    ENDED_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def started(self) -> Global___SearchStarted:
         """Confirms that the search has started. This is always the first response."""
 
-    @property
-    def found(self) -> global___SearchMatch:
+    @_builtins.property
+    def found(self) -> Global___SearchMatch:
         """A new match, or an update to the list of chunks in an earlier match."""
 
-    @property
-    def ended(self) -> global___SearchEnded:
+    @_builtins.property
+    def ended(self) -> Global___SearchEnded:
         """The outcome of the search. This is always the last response. The node still records late replies and can use them
         for downloads.
         """
 
-    @property
-    def heartbeat(self) -> global___Heartbeat:
+    @_builtins.property
+    def heartbeat(self) -> Global___Heartbeat:
         """Keeps an idle stream open."""
 
     def __init__(
         self,
         *,
-        started: global___SearchStarted | None = ...,
-        found: global___SearchMatch | None = ...,
-        ended: global___SearchEnded | None = ...,
-        heartbeat: global___Heartbeat | None = ...,
+        started: Global___SearchStarted | None = ...,
+        found: Global___SearchMatch | None = ...,
+        ended: Global___SearchEnded | None = ...,
+        heartbeat: Global___Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "heartbeat", b"heartbeat", "started", b"started"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "heartbeat", b"heartbeat", "started", b"started"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["started", "found", "ended", "heartbeat"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "heartbeat", b"heartbeat", "started", b"started"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended", b"ended", "event", b"event", "found", b"found", "heartbeat", b"heartbeat", "started", b"started"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_event: _TypeAlias = _typing.Literal["started", "found", "ended", "heartbeat"]  # noqa: Y015
+    _WhichOneofArgType_event: _TypeAlias = _typing.Literal["event", b"event"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_event) -> _WhichOneofReturnType_event | None: ...
 
-global___SearchFilesResponse = SearchFilesResponse
+Global___SearchFilesResponse: _TypeAlias = SearchFilesResponse  # noqa: Y015
 
-@typing.final
-class SearchStarted(google.protobuf.message.Message):
+@_typing.final
+class SearchStarted(_message.Message):
     """A notification that a file search has started."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SEARCH_ID_FIELD_NUMBER: builtins.int
-    search_id: builtins.int
+    SEARCH_ID_FIELD_NUMBER: _builtins.int
+    search_id: _builtins.int
     """The ID of the search. Pass it to SearchFiles to follow the search, or to CancelSearch to stop it."""
     def __init__(
         self,
         *,
-        search_id: builtins.int = ...,
+        search_id: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["search_id", b"search_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["search_id", b"search_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___SearchStarted = SearchStarted
+Global___SearchStarted: _TypeAlias = SearchStarted  # noqa: Y015
 
-@typing.final
-class SearchMatch(google.protobuf.message.Message):
+@_typing.final
+class SearchMatch(_message.Message):
     """A search result that describes which chunks of a file are available on one node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FILE_NAME_FIELD_NUMBER: builtins.int
-    METAHASH_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    CHUNKS_FIELD_NUMBER: builtins.int
-    CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    file_name: builtins.str
+    FILE_NAME_FIELD_NUMBER: _builtins.int
+    METAHASH_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    CHUNKS_FIELD_NUMBER: _builtins.int
+    CHUNK_COUNT_FIELD_NUMBER: _builtins.int
+    file_name: _builtins.str
     """The name of the file on the node that reported the match."""
-    metahash: builtins.str
+    metahash: _builtins.str
     """The SHA-256 metahash that identifies the file, as 64 hexadecimal digits."""
-    node: builtins.str
+    node: _builtins.str
     """The name of the node that has the file."""
-    chunk_count: builtins.int
+    chunk_count: _builtins.int
     """The total number of chunks in the file."""
-    @property
-    def chunks(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+    @_builtins.property
+    def chunks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]:
         """The numbers of the chunks that the node has, in ascending order. Chunks are numbered from 1."""
 
     def __init__(
         self,
         *,
-        file_name: builtins.str = ...,
-        metahash: builtins.str = ...,
-        node: builtins.str = ...,
-        chunks: collections.abc.Iterable[builtins.int] | None = ...,
-        chunk_count: builtins.int = ...,
+        file_name: _builtins.str = ...,
+        metahash: _builtins.str = ...,
+        node: _builtins.str = ...,
+        chunks: _abc.Iterable[_builtins.int] | None = ...,
+        chunk_count: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["chunk_count", b"chunk_count", "chunks", b"chunks", "file_name", b"file_name", "metahash", b"metahash", "node", b"node"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "chunks", b"chunks", "file_name", b"file_name", "metahash", b"metahash", "node", b"node"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___SearchMatch = SearchMatch
+Global___SearchMatch: _TypeAlias = SearchMatch  # noqa: Y015
 
-@typing.final
-class SearchEnded(google.protobuf.message.Message):
+@_typing.final
+class SearchEnded(_message.Message):
     """The outcome of a file search."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REASON_FIELD_NUMBER: builtins.int
-    FULL_MATCH_COUNT_FIELD_NUMBER: builtins.int
-    reason: global___SearchEndReason.ValueType
+    REASON_FIELD_NUMBER: _builtins.int
+    FULL_MATCH_COUNT_FIELD_NUMBER: _builtins.int
+    reason: Global___SearchEndReason.ValueType
     """The reason why the search ended."""
-    full_match_count: builtins.int
+    full_match_count: _builtins.int
     """The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file
     whose chunks are all available, but spread across several nodes, also counts as one full match.
     """
     def __init__(
         self,
         *,
-        reason: global___SearchEndReason.ValueType = ...,
-        full_match_count: builtins.int = ...,
+        reason: Global___SearchEndReason.ValueType = ...,
+        full_match_count: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["full_match_count", b"full_match_count", "reason", b"reason"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["full_match_count", b"full_match_count", "reason", b"reason"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___SearchEnded = SearchEnded
+Global___SearchEnded: _TypeAlias = SearchEnded  # noqa: Y015
 
-@typing.final
-class CancelSearchRequest(google.protobuf.message.Message):
+@_typing.final
+class CancelSearchRequest(_message.Message):
     """Request message for NodeService.CancelSearch.
 
     Errors:
@@ -2654,82 +2887,99 @@ class CancelSearchRequest(google.protobuf.message.Message):
     - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SEARCH_ID_FIELD_NUMBER: builtins.int
-    search_id: builtins.int
+    SEARCH_ID_FIELD_NUMBER: _builtins.int
+    search_id: _builtins.int
     """Required. The ID of the search to cancel, from `SearchStarted.search_id`."""
     def __init__(
         self,
         *,
-        search_id: builtins.int = ...,
+        search_id: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["search_id", b"search_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["search_id", b"search_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CancelSearchRequest = CancelSearchRequest
+Global___CancelSearchRequest: _TypeAlias = CancelSearchRequest  # noqa: Y015
 
-@typing.final
-class CancelSearchResponse(google.protobuf.message.Message):
+@_typing.final
+class CancelSearchResponse(_message.Message):
     """Response message for NodeService.CancelSearch."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CancelSearchResponse = CancelSearchResponse
+Global___CancelSearchResponse: _TypeAlias = CancelSearchResponse  # noqa: Y015
 
-@typing.final
-class ListRoutesRequest(google.protobuf.message.Message):
+@_typing.final
+class ListRoutesRequest(_message.Message):
     """Request message for NodeService.ListRoutes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of routes to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListRoutes response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListRoutesRequest = ListRoutesRequest
+Global___ListRoutesRequest: _TypeAlias = ListRoutesRequest  # noqa: Y015
 
-@typing.final
-class ListRoutesResponse(google.protobuf.message.Message):
+@_typing.final
+class ListRoutesResponse(_message.Message):
     """Response message for NodeService.ListRoutes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ROUTES_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    ROUTES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def routes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Route]:
+    @_builtins.property
+    def routes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Route]:
         """The routes, in the order in which their destinations were first seen."""
 
     def __init__(
         self,
         *,
-        routes: collections.abc.Iterable[global___Route] | None = ...,
-        next_page_token: builtins.str = ...,
+        routes: _abc.Iterable[Global___Route] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["next_page_token", b"next_page_token", "routes", b"routes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "routes", b"routes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListRoutesResponse = ListRoutesResponse
+Global___ListRoutesResponse: _TypeAlias = ListRoutesResponse  # noqa: Y015
 
-@typing.final
-class AnnounceRouteRequest(google.protobuf.message.Message):
+@_typing.final
+class AnnounceRouteRequest(_message.Message):
     """Request message for NodeService.AnnounceRoute.
 
     Errors:
@@ -2737,57 +2987,71 @@ class AnnounceRouteRequest(google.protobuf.message.Message):
     - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AnnounceRouteRequest = AnnounceRouteRequest
+Global___AnnounceRouteRequest: _TypeAlias = AnnounceRouteRequest  # noqa: Y015
 
-@typing.final
-class AnnounceRouteResponse(google.protobuf.message.Message):
+@_typing.final
+class AnnounceRouteResponse(_message.Message):
     """Response message for NodeService.AnnounceRoute."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AnnounceRouteResponse = AnnounceRouteResponse
+Global___AnnounceRouteResponse: _TypeAlias = AnnounceRouteResponse  # noqa: Y015
 
-@typing.final
-class Route(google.protobuf.message.Message):
+@_typing.final
+class Route(_message.Message):
     """An entry in a node's routing table."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DESTINATION_FIELD_NUMBER: builtins.int
-    NEXT_HOP_FIELD_NUMBER: builtins.int
-    RUMOR_ID_FIELD_NUMBER: builtins.int
-    destination: builtins.str
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    NEXT_HOP_FIELD_NUMBER: _builtins.int
+    RUMOR_ID_FIELD_NUMBER: _builtins.int
+    destination: _builtins.str
     """The name of the destination node."""
-    next_hop: builtins.str
+    next_hop: _builtins.str
     """The address (`ip:port`) of the peer to which packets for the destination are forwarded. For a member, this peer is
     on a shortest path in the member graph. For any other node, it delivered the destination's newest rumor or, if
     there is no rumor yet, another packet from the destination.
     """
-    rumor_id: builtins.int
+    rumor_id: _builtins.int
     """The ID of the rumor from which the route was learned, or 0 if the route was not learned from a rumor."""
     def __init__(
         self,
         *,
-        destination: builtins.str = ...,
-        next_hop: builtins.str = ...,
-        rumor_id: builtins.int = ...,
+        destination: _builtins.str = ...,
+        next_hop: _builtins.str = ...,
+        rumor_id: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["destination", b"destination", "next_hop", b"next_hop", "rumor_id", b"rumor_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["destination", b"destination", "next_hop", b"next_hop", "rumor_id", b"rumor_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Route = Route
+Global___Route: _TypeAlias = Route  # noqa: Y015
 
-@typing.final
-class ShareFileRequest(google.protobuf.message.Message):
+@_typing.final
+class ShareFileRequest(_message.Message):
     """Request message for NodeService.ShareFile.
 
     Errors:
@@ -2802,132 +3066,147 @@ class ShareFileRequest(google.protobuf.message.Message):
     - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PATH_FIELD_NUMBER: builtins.int
-    NAME_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    path: builtins.str
+    PATH_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    path: _builtins.str
     """The path of an existing file, relative to the node's shared directory. Sharing by path requires the `admin`
     scope.
     """
-    name: builtins.str
+    name: _builtins.str
     """The name of the file to upload, up to 255 bytes. Directory components are removed. Send the content in the
     requests that follow.
     """
-    data: builtins.bytes
+    data: _builtins.bytes
     """The next part of the uploaded file's content."""
     def __init__(
         self,
         *,
-        path: builtins.str = ...,
-        name: builtins.str = ...,
-        data: builtins.bytes = ...,
+        path: _builtins.str = ...,
+        name: _builtins.str = ...,
+        data: _builtins.bytes = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["content", b"content", "data", b"data", "name", b"name", "path", b"path"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["content", b"content", "data", b"data", "name", b"name", "path", b"path"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["content", b"content"]) -> typing.Literal["path", "name", "data"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["content", b"content", "data", b"data", "name", b"name", "path", b"path"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["content", b"content", "data", b"data", "name", b"name", "path", b"path"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_content: _TypeAlias = _typing.Literal["path", "name", "data"]  # noqa: Y015
+    _WhichOneofArgType_content: _TypeAlias = _typing.Literal["content", b"content"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_content) -> _WhichOneofReturnType_content | None: ...
 
-global___ShareFileRequest = ShareFileRequest
+Global___ShareFileRequest: _TypeAlias = ShareFileRequest  # noqa: Y015
 
-@typing.final
-class ShareFileResponse(google.protobuf.message.Message):
+@_typing.final
+class ShareFileResponse(_message.Message):
     """Response message for NodeService.ShareFile."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FILE_FIELD_NUMBER: builtins.int
-    @property
-    def file(self) -> global___NodeFile:
+    FILE_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def file(self) -> Global___NodeFile:
         """The shared file, including the metahash that other nodes need to download it."""
 
     def __init__(
         self,
         *,
-        file: global___NodeFile | None = ...,
+        file: Global___NodeFile | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["file", b"file"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["file", b"file"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["file", b"file"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file", b"file"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ShareFileResponse = ShareFileResponse
+Global___ShareFileResponse: _TypeAlias = ShareFileResponse  # noqa: Y015
 
-@typing.final
-class NodeFile(google.protobuf.message.Message):
+@_typing.final
+class NodeFile(_message.Message):
     """A file that a node has shared or downloaded, or is downloading."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    METAHASH_FIELD_NUMBER: builtins.int
-    SIZE_BYTES_FIELD_NUMBER: builtins.int
-    CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    STORED_CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    METAHASH_FIELD_NUMBER: _builtins.int
+    SIZE_BYTES_FIELD_NUMBER: _builtins.int
+    CHUNK_COUNT_FIELD_NUMBER: _builtins.int
+    STORED_CHUNK_COUNT_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the file, without a directory."""
-    metahash: builtins.str
+    metahash: _builtins.str
     """The SHA-256 metahash that identifies the file, as 64 hexadecimal digits."""
-    size_bytes: builtins.int
+    size_bytes: _builtins.int
     """The size of the file in bytes, or 0 if the size is not known yet."""
-    chunk_count: builtins.int
+    chunk_count: _builtins.int
     """The total number of chunks in the file. Every chunk except the last is 8,192 bytes long."""
-    stored_chunk_count: builtins.int
+    stored_chunk_count: _builtins.int
     """The number of chunks that the node has stored and can serve to other nodes. Equal to `chunk_count` if the file is
     complete.
     """
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        metahash: builtins.str = ...,
-        size_bytes: builtins.int = ...,
-        chunk_count: builtins.int = ...,
-        stored_chunk_count: builtins.int = ...,
+        name: _builtins.str = ...,
+        metahash: _builtins.str = ...,
+        size_bytes: _builtins.int = ...,
+        chunk_count: _builtins.int = ...,
+        stored_chunk_count: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["chunk_count", b"chunk_count", "metahash", b"metahash", "name", b"name", "size_bytes", b"size_bytes", "stored_chunk_count", b"stored_chunk_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "metahash", b"metahash", "name", b"name", "size_bytes", b"size_bytes", "stored_chunk_count", b"stored_chunk_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NodeFile = NodeFile
+Global___NodeFile: _TypeAlias = NodeFile  # noqa: Y015
 
-@typing.final
-class ListFilesRequest(google.protobuf.message.Message):
+@_typing.final
+class ListFilesRequest(_message.Message):
     """Request message for NodeService.ListFiles."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of files to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListFiles response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListFilesRequest = ListFilesRequest
+Global___ListFilesRequest: _TypeAlias = ListFilesRequest  # noqa: Y015
 
-@typing.final
-class ListFilesResponse(google.protobuf.message.Message):
+@_typing.final
+class ListFilesResponse(_message.Message):
     """Response message for NodeService.ListFiles."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FILES_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    DOWNLOADS_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    FILES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    DOWNLOADS_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def files(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeFile]:
+    @_builtins.property
+    def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeFile]:
         """The files, in the order in which they were added to the node."""
 
-    @property
-    def downloads(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RunningDownload]:
+    @_builtins.property
+    def downloads(self) -> _containers.RepeatedCompositeFieldContainer[Global___RunningDownload]:
         """All downloads that the node is running, on every page. A download has no entry in `files` until its metafile has
         arrived. Always empty for an external program.
         """
@@ -2935,38 +3214,46 @@ class ListFilesResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        files: collections.abc.Iterable[global___NodeFile] | None = ...,
-        next_page_token: builtins.str = ...,
-        downloads: collections.abc.Iterable[global___RunningDownload] | None = ...,
+        files: _abc.Iterable[Global___NodeFile] | None = ...,
+        next_page_token: _builtins.str = ...,
+        downloads: _abc.Iterable[Global___RunningDownload] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["downloads", b"downloads", "files", b"files", "next_page_token", b"next_page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["downloads", b"downloads", "files", b"files", "next_page_token", b"next_page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListFilesResponse = ListFilesResponse
+Global___ListFilesResponse: _TypeAlias = ListFilesResponse  # noqa: Y015
 
-@typing.final
-class RunningDownload(google.protobuf.message.Message):
+@_typing.final
+class RunningDownload(_message.Message):
     """A download that has neither completed nor failed. CancelDownload stops it."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    METAHASH_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    METAHASH_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name under which the file will be saved."""
-    metahash: builtins.str
+    metahash: _builtins.str
     """The metahash of the file, as 64 hexadecimal digits."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        metahash: builtins.str = ...,
+        name: _builtins.str = ...,
+        metahash: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "name", b"name"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["metahash", b"metahash", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RunningDownload = RunningDownload
+Global___RunningDownload: _TypeAlias = RunningDownload  # noqa: Y015
 
-@typing.final
-class DownloadFileRequest(google.protobuf.message.Message):
+@_typing.final
+class DownloadFileRequest(_message.Message):
     """Request message for NodeService.DownloadFile.
 
     Errors:
@@ -2981,14 +3268,14 @@ class DownloadFileRequest(google.protobuf.message.Message):
     - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    METAHASH_FIELD_NUMBER: builtins.int
-    NAME_FIELD_NUMBER: builtins.int
-    SOURCES_FIELD_NUMBER: builtins.int
-    metahash: builtins.str
+    METAHASH_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    SOURCES_FIELD_NUMBER: _builtins.int
+    metahash: _builtins.str
     """Required. The metahash of the file to download, as 64 hexadecimal digits."""
-    name: builtins.str
+    name: _builtins.str
     """Required. The name under which to save the file, up to 255 bytes. Directory components are removed.
 
     The download replaces a file with the same name only when it is complete. Until then, and after a failure, ListFiles
@@ -2998,8 +3285,8 @@ class DownloadFileRequest(google.protobuf.message.Message):
     On Windows, the node percent-encodes reserved characters and device names, so it saves `why?.txt` as `why%3F.txt`.
     The encoded name must fit in 255 characters. The API keeps the original name.
     """
-    @property
-    def sources(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def sources(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
         found. If the download is already running, the nodes are added to its sources. The limit is 1,024 sources.
         Without named sources, searches during the download also add sources. After an outage of its sources, a download
@@ -3009,136 +3296,156 @@ class DownloadFileRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        metahash: builtins.str = ...,
-        name: builtins.str = ...,
-        sources: collections.abc.Iterable[builtins.str] | None = ...,
+        metahash: _builtins.str = ...,
+        name: _builtins.str = ...,
+        sources: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "name", b"name", "sources", b"sources"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["metahash", b"metahash", "name", b"name", "sources", b"sources"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DownloadFileRequest = DownloadFileRequest
+Global___DownloadFileRequest: _TypeAlias = DownloadFileRequest  # noqa: Y015
 
-@typing.final
-class DownloadFileResponse(google.protobuf.message.Message):
+@_typing.final
+class DownloadFileResponse(_message.Message):
     """Response message for NodeService.DownloadFile."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    STARTED_FIELD_NUMBER: builtins.int
-    PROGRESS_FIELD_NUMBER: builtins.int
-    FILE_FIELD_NUMBER: builtins.int
-    HEARTBEAT_FIELD_NUMBER: builtins.int
-    @property
-    def started(self) -> global___DownloadStarted:
+    STARTED_FIELD_NUMBER: _builtins.int
+    PROGRESS_FIELD_NUMBER: _builtins.int
+    FILE_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def started(self) -> Global___DownloadStarted:
         """Confirms that the download has started or was already running. This is always the first response."""
 
-    @property
-    def progress(self) -> global___DownloadProgress:
+    @_builtins.property
+    def progress(self) -> Global___DownloadProgress:
         """A periodic progress update."""
 
-    @property
-    def file(self) -> global___NodeFile:
+    @_builtins.property
+    def file(self) -> Global___NodeFile:
         """The completed file, which is now in the downloads directory. This is always the last response."""
 
-    @property
-    def heartbeat(self) -> global___Heartbeat:
+    @_builtins.property
+    def heartbeat(self) -> Global___Heartbeat:
         """Keeps an idle stream open."""
 
     def __init__(
         self,
         *,
-        started: global___DownloadStarted | None = ...,
-        progress: global___DownloadProgress | None = ...,
-        file: global___NodeFile | None = ...,
-        heartbeat: global___Heartbeat | None = ...,
+        started: Global___DownloadStarted | None = ...,
+        progress: Global___DownloadProgress | None = ...,
+        file: Global___NodeFile | None = ...,
+        heartbeat: Global___Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "file", b"file", "heartbeat", b"heartbeat", "progress", b"progress", "started", b"started"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "file", b"file", "heartbeat", b"heartbeat", "progress", b"progress", "started", b"started"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["started", "progress", "file", "heartbeat"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["event", b"event", "file", b"file", "heartbeat", b"heartbeat", "progress", b"progress", "started", b"started"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["event", b"event", "file", b"file", "heartbeat", b"heartbeat", "progress", b"progress", "started", b"started"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_event: _TypeAlias = _typing.Literal["started", "progress", "file", "heartbeat"]  # noqa: Y015
+    _WhichOneofArgType_event: _TypeAlias = _typing.Literal["event", b"event"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_event) -> _WhichOneofReturnType_event | None: ...
 
-global___DownloadFileResponse = DownloadFileResponse
+Global___DownloadFileResponse: _TypeAlias = DownloadFileResponse  # noqa: Y015
 
-@typing.final
-class DownloadStarted(google.protobuf.message.Message):
+@_typing.final
+class DownloadStarted(_message.Message):
     """A notification that a download is in progress."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name under which the file will be saved in the downloads directory."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
+        name: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DownloadStarted = DownloadStarted
+Global___DownloadStarted: _TypeAlias = DownloadStarted  # noqa: Y015
 
-@typing.final
-class DownloadProgress(google.protobuf.message.Message):
+@_typing.final
+class DownloadProgress(_message.Message):
     """A snapshot of a download's progress."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    STORED_CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    RECEIVED_BYTES_FIELD_NUMBER: builtins.int
-    BYTES_PER_SECOND_FIELD_NUMBER: builtins.int
-    SOURCES_FIELD_NUMBER: builtins.int
-    stored_chunk_count: builtins.int
+    STORED_CHUNK_COUNT_FIELD_NUMBER: _builtins.int
+    CHUNK_COUNT_FIELD_NUMBER: _builtins.int
+    RECEIVED_BYTES_FIELD_NUMBER: _builtins.int
+    BYTES_PER_SECOND_FIELD_NUMBER: _builtins.int
+    SOURCES_FIELD_NUMBER: _builtins.int
+    stored_chunk_count: _builtins.int
     """The number of chunks that have been stored so far."""
-    chunk_count: builtins.int
+    chunk_count: _builtins.int
     """The total number of chunks in the file, or 0 until the metafile has been received."""
-    received_bytes: builtins.int
+    received_bytes: _builtins.int
     """The number of bytes of the file that have been received so far."""
-    bytes_per_second: builtins.float
+    bytes_per_second: _builtins.float
     """The download rate since the previous progress update, in bytes per second."""
-    @property
-    def sources(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___DownloadSource]:
+    @_builtins.property
+    def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___DownloadSource]:
         """The nodes from which the file is being requested."""
 
     def __init__(
         self,
         *,
-        stored_chunk_count: builtins.int = ...,
-        chunk_count: builtins.int = ...,
-        received_bytes: builtins.int = ...,
-        bytes_per_second: builtins.float = ...,
-        sources: collections.abc.Iterable[global___DownloadSource] | None = ...,
+        stored_chunk_count: _builtins.int = ...,
+        chunk_count: _builtins.int = ...,
+        received_bytes: _builtins.int = ...,
+        bytes_per_second: _builtins.float = ...,
+        sources: _abc.Iterable[Global___DownloadSource] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["bytes_per_second", b"bytes_per_second", "chunk_count", b"chunk_count", "received_bytes", b"received_bytes", "sources", b"sources", "stored_chunk_count", b"stored_chunk_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_per_second", b"bytes_per_second", "chunk_count", b"chunk_count", "received_bytes", b"received_bytes", "sources", b"sources", "stored_chunk_count", b"stored_chunk_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DownloadProgress = DownloadProgress
+Global___DownloadProgress: _TypeAlias = DownloadProgress  # noqa: Y015
 
-@typing.final
-class DownloadSource(google.protobuf.message.Message):
+@_typing.final
+class DownloadSource(_message.Message):
     """A node from which a file is being downloaded."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    BLOCK_COUNT_FIELD_NUMBER: builtins.int
-    UNRESPONSIVE_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    BLOCK_COUNT_FIELD_NUMBER: _builtins.int
+    UNRESPONSIVE_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the source node."""
-    block_count: builtins.int
+    block_count: _builtins.int
     """The number of blocks (chunks and metafiles) that have been received from this source."""
-    unresponsive: builtins.bool
+    unresponsive: _builtins.bool
     """True if the source has stopped responding to requests."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        block_count: builtins.int = ...,
-        unresponsive: builtins.bool = ...,
+        name: _builtins.str = ...,
+        block_count: _builtins.int = ...,
+        unresponsive: _builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["block_count", b"block_count", "name", b"name", "unresponsive", b"unresponsive"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["block_count", b"block_count", "name", b"name", "unresponsive", b"unresponsive"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DownloadSource = DownloadSource
+Global___DownloadSource: _TypeAlias = DownloadSource  # noqa: Y015
 
-@typing.final
-class ReadFileRequest(google.protobuf.message.Message):
+@_typing.final
+class ReadFileRequest(_message.Message):
     """Request message for NodeService.ReadFile.
 
     Errors:
@@ -3147,40 +3454,48 @@ class ReadFileRequest(google.protobuf.message.Message):
     - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    METAHASH_FIELD_NUMBER: builtins.int
-    metahash: builtins.str
+    METAHASH_FIELD_NUMBER: _builtins.int
+    metahash: _builtins.str
     """Required. The metahash of the file to read, as 64 hexadecimal digits."""
     def __init__(
         self,
         *,
-        metahash: builtins.str = ...,
+        metahash: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["metahash", b"metahash"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["metahash", b"metahash"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ReadFileRequest = ReadFileRequest
+Global___ReadFileRequest: _TypeAlias = ReadFileRequest  # noqa: Y015
 
-@typing.final
-class ReadFileResponse(google.protobuf.message.Message):
+@_typing.final
+class ReadFileResponse(_message.Message):
     """Response message for NodeService.ReadFile."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DATA_FIELD_NUMBER: builtins.int
-    data: builtins.bytes
+    DATA_FIELD_NUMBER: _builtins.int
+    data: _builtins.bytes
     """The next part of the file's content. Concatenate the parts in order to obtain the whole file."""
     def __init__(
         self,
         *,
-        data: builtins.bytes = ...,
+        data: _builtins.bytes = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["data", b"data"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["data", b"data"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ReadFileResponse = ReadFileResponse
+Global___ReadFileResponse: _TypeAlias = ReadFileResponse  # noqa: Y015
 
-@typing.final
-class CancelDownloadRequest(google.protobuf.message.Message):
+@_typing.final
+class CancelDownloadRequest(_message.Message):
     """Request message for NodeService.CancelDownload.
 
     Errors:
@@ -3188,34 +3503,43 @@ class CancelDownloadRequest(google.protobuf.message.Message):
     - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    METAHASH_FIELD_NUMBER: builtins.int
-    metahash: builtins.str
+    METAHASH_FIELD_NUMBER: _builtins.int
+    metahash: _builtins.str
     """Required. The metahash of the file that is being downloaded, as 64 hexadecimal digits."""
     def __init__(
         self,
         *,
-        metahash: builtins.str = ...,
+        metahash: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["metahash", b"metahash"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["metahash", b"metahash"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CancelDownloadRequest = CancelDownloadRequest
+Global___CancelDownloadRequest: _TypeAlias = CancelDownloadRequest  # noqa: Y015
 
-@typing.final
-class CancelDownloadResponse(google.protobuf.message.Message):
+@_typing.final
+class CancelDownloadResponse(_message.Message):
     """Response message for NodeService.CancelDownload."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CancelDownloadResponse = CancelDownloadResponse
+Global___CancelDownloadResponse: _TypeAlias = CancelDownloadResponse  # noqa: Y015
 
-@typing.final
-class DeleteFileRequest(google.protobuf.message.Message):
+@_typing.final
+class DeleteFileRequest(_message.Message):
     """Request message for NodeService.DeleteFile.
 
     Errors:
@@ -3224,72 +3548,90 @@ class DeleteFileRequest(google.protobuf.message.Message):
     - NOT_FOUND (UNKNOWN_FILE): The node has no such file.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    METAHASH_FIELD_NUMBER: builtins.int
-    NAME_FIELD_NUMBER: builtins.int
-    metahash: builtins.str
+    METAHASH_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    metahash: _builtins.str
     """Required. The metahash of the file to delete, as 64 hexadecimal digits."""
-    name: builtins.str
+    name: _builtins.str
     """Optional. The name of the file to delete, if the node has the same content under several names. If empty, all files
     with this metahash are deleted.
     """
     def __init__(
         self,
         *,
-        metahash: builtins.str = ...,
-        name: builtins.str = ...,
+        metahash: _builtins.str = ...,
+        name: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "name", b"name"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["metahash", b"metahash", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DeleteFileRequest = DeleteFileRequest
+Global___DeleteFileRequest: _TypeAlias = DeleteFileRequest  # noqa: Y015
 
-@typing.final
-class DeleteFileResponse(google.protobuf.message.Message):
+@_typing.final
+class DeleteFileResponse(_message.Message):
     """Response message for NodeService.DeleteFile."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DeleteFileResponse = DeleteFileResponse
+Global___DeleteFileResponse: _TypeAlias = DeleteFileResponse  # noqa: Y015
 
-@typing.final
-class GetVersionVectorRequest(google.protobuf.message.Message):
+@_typing.final
+class GetVersionVectorRequest(_message.Message):
     """Request message for NodeService.GetVersionVector."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetVersionVectorRequest = GetVersionVectorRequest
+Global___GetVersionVectorRequest: _TypeAlias = GetVersionVectorRequest  # noqa: Y015
 
-@typing.final
-class GetVersionVectorResponse(google.protobuf.message.Message):
+@_typing.final
+class GetVersionVectorResponse(_message.Message):
     """Response message for NodeService.GetVersionVector."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[Global___VersionVectorEntry]:
         """The version vector, with one entry per origin and epoch."""
 
     def __init__(
         self,
         *,
-        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
+        version_vector: _abc.Iterable[Global___VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["version_vector", b"version_vector"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["version_vector", b"version_vector"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetVersionVectorResponse = GetVersionVectorResponse
+Global___GetVersionVectorResponse: _TypeAlias = GetVersionVectorResponse  # noqa: Y015
 
-@typing.final
-class AwaitRumorsRequest(google.protobuf.message.Message):
+@_typing.final
+class AwaitRumorsRequest(_message.Message):
     """Request message for NodeService.AwaitRumors.
 
     Errors:
@@ -3303,12 +3645,12 @@ class AwaitRumorsRequest(google.protobuf.message.Message):
       Only the testbed detects this. A standalone node accepts either message.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[Global___VersionVectorEntry]:
         """The rumors to wait for. For each entry, the node must have every rumor from `origin` up to `last_id`, which must be
         at least 1. If the list is empty, the call returns immediately.
 
@@ -3322,43 +3664,50 @@ class AwaitRumorsRequest(google.protobuf.message.Message):
         The limit is 131,072 entries.
         """
 
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum time to wait. If unset, the call waits until its deadline."""
 
     def __init__(
         self,
         *,
-        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        version_vector: _abc.Iterable[Global___VersionVectorEntry] | None = ...,
+        timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["timeout", b"timeout", "version_vector", b"version_vector"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout", "version_vector", b"version_vector"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AwaitRumorsRequest = AwaitRumorsRequest
+Global___AwaitRumorsRequest: _TypeAlias = AwaitRumorsRequest  # noqa: Y015
 
-@typing.final
-class AwaitRumorsResponse(google.protobuf.message.Message):
+@_typing.final
+class AwaitRumorsResponse(_message.Message):
     """Response message for NodeService.AwaitRumors."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[Global___VersionVectorEntry]:
         """The node's current version vector entries for the requested origins, in the order of the request."""
 
     def __init__(
         self,
         *,
-        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
+        version_vector: _abc.Iterable[Global___VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["version_vector", b"version_vector"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["version_vector", b"version_vector"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AwaitRumorsResponse = AwaitRumorsResponse
+Global___AwaitRumorsResponse: _TypeAlias = AwaitRumorsResponse  # noqa: Y015
 
-@typing.final
-class WatchEventsRequest(google.protobuf.message.Message):
+@_typing.final
+class WatchEventsRequest(_message.Message):
     """Request message for NodeService.WatchEvents.
 
     Errors:
@@ -3367,197 +3716,211 @@ class WatchEventsRequest(google.protobuf.message.Message):
     - UNAVAILABLE (CLOSED): The node shut down.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KINDS_FIELD_NUMBER: builtins.int
-    @property
-    def kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[global___EventKind.ValueType]:
+    KINDS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def kinds(self) -> _containers.RepeatedScalarFieldContainer[Global___EventKind.ValueType]:
         """Optional. The event types to stream. If empty, all events are streamed."""
 
     def __init__(
         self,
         *,
-        kinds: collections.abc.Iterable[global___EventKind.ValueType] | None = ...,
+        kinds: _abc.Iterable[Global___EventKind.ValueType] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["kinds", b"kinds"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kinds", b"kinds"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___WatchEventsRequest = WatchEventsRequest
+Global___WatchEventsRequest: _TypeAlias = WatchEventsRequest  # noqa: Y015
 
-@typing.final
-class WatchEventsResponse(google.protobuf.message.Message):
+@_typing.final
+class WatchEventsResponse(_message.Message):
     """Response message for NodeService.WatchEvents."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SUBSCRIBED_FIELD_NUMBER: builtins.int
-    EVENT_FIELD_NUMBER: builtins.int
-    MISSED_EVENT_COUNT_FIELD_NUMBER: builtins.int
-    HEARTBEAT_FIELD_NUMBER: builtins.int
-    missed_event_count: builtins.int
+    SUBSCRIBED_FIELD_NUMBER: _builtins.int
+    EVENT_FIELD_NUMBER: _builtins.int
+    MISSED_EVENT_COUNT_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    missed_event_count: _builtins.int
     """The number of events that were dropped at this point in the stream because the client was reading too slowly."""
-    @property
-    def subscribed(self) -> global___Subscribed:
+    @_builtins.property
+    def subscribed(self) -> Global___Subscribed:
         """Confirms that the watch is established. This is always the first response."""
 
-    @property
-    def event(self) -> global___TraceEvent:
+    @_builtins.property
+    def event(self) -> Global___TraceEvent:
         """The next event in the node's trace."""
 
-    @property
-    def heartbeat(self) -> global___Heartbeat:
+    @_builtins.property
+    def heartbeat(self) -> Global___Heartbeat:
         """Keeps an idle stream open."""
 
     def __init__(
         self,
         *,
-        subscribed: global___Subscribed | None = ...,
-        event: global___TraceEvent | None = ...,
-        missed_event_count: builtins.int = ...,
-        heartbeat: global___Heartbeat | None = ...,
+        subscribed: Global___Subscribed | None = ...,
+        event: Global___TraceEvent | None = ...,
+        missed_event_count: _builtins.int = ...,
+        heartbeat: Global___Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["subscribed", "event", "missed_event_count", "heartbeat"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["subscribed", "event", "missed_event_count", "heartbeat"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___WatchEventsResponse = WatchEventsResponse
+Global___WatchEventsResponse: _TypeAlias = WatchEventsResponse  # noqa: Y015
 
-@typing.final
-class TraceEvent(google.protobuf.message.Message):
+@_typing.final
+class TraceEvent(_message.Message):
     """Experimental. A protocol event in a node's trace. The event type determines which fields are set."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KIND_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    PEER_FIELD_NUMBER: builtins.int
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    GAP_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    ACCEPTED_FIELD_NUMBER: builtins.int
-    HEADS_FIELD_NUMBER: builtins.int
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    REASON_FIELD_NUMBER: builtins.int
-    SIZE_BYTES_FIELD_NUMBER: builtins.int
-    DESTINATION_FIELD_NUMBER: builtins.int
-    HOP_LIMIT_FIELD_NUMBER: builtins.int
-    FILE_NAME_FIELD_NUMBER: builtins.int
-    METAHASH_FIELD_NUMBER: builtins.int
-    CHUNK_FIELD_NUMBER: builtins.int
-    FOUND_FIELD_NUMBER: builtins.int
-    SEARCH_ID_FIELD_NUMBER: builtins.int
-    SEARCH_END_REASON_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    BEST_EFFORT_FIELD_NUMBER: builtins.int
-    kind: global___EventKind.ValueType
+    KIND_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    PEER_FIELD_NUMBER: _builtins.int
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    GAP_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    TOPIC_FIELD_NUMBER: _builtins.int
+    ACCEPTED_FIELD_NUMBER: _builtins.int
+    HEADS_FIELD_NUMBER: _builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    SIZE_BYTES_FIELD_NUMBER: _builtins.int
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    HOP_LIMIT_FIELD_NUMBER: _builtins.int
+    FILE_NAME_FIELD_NUMBER: _builtins.int
+    METAHASH_FIELD_NUMBER: _builtins.int
+    CHUNK_FIELD_NUMBER: _builtins.int
+    FOUND_FIELD_NUMBER: _builtins.int
+    SEARCH_ID_FIELD_NUMBER: _builtins.int
+    SEARCH_END_REASON_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    BEST_EFFORT_FIELD_NUMBER: _builtins.int
+    kind: Global___EventKind.ValueType
     """The type of the event."""
-    peer: builtins.str
+    peer: _builtins.str
     """The address (`ip:port`) of the peer that was involved in the event. Empty if no peer was involved."""
-    origin: builtins.str
+    origin: _builtins.str
     """The origin of the rumor or message. For EVENT_KIND_DOWNLOADING and EVENT_KIND_FOUND, this is the name of the node
     that has the file. For EVENT_KIND_MEMBER, this is the name of the member.
     """
-    id: builtins.int
+    id: _builtins.int
     """The rumor ID, the random ID of a best-effort message, or 0 for other events."""
-    text: builtins.str
+    text: _builtins.str
     """The payload of a text message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. For EVENT_KIND_MEMBER
     and EVENT_KIND_JOIN_REFUSED, this is the gossip address of the member or of the node that refused the join.
     """
-    data: builtins.bytes
+    data: _builtins.bytes
     """The payload of a binary message."""
-    topic: builtins.str
+    topic: _builtins.str
     """The topic of the message. Empty if the message has none."""
-    accepted: builtins.bool
+    accepted: _builtins.bool
     """True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED."""
-    heads: builtins.bool
+    heads: _builtins.bool
     """True if the coin came up heads, which means that the node continues mongering the rumor. Set for EVENT_KIND_COIN."""
-    reason: builtins.str
+    reason: _builtins.str
     """The drop reason for EVENT_KIND_DROPPED, or the error reason for EVENT_KIND_DOWNLOAD_FAILED. Also set for
     EVENT_KIND_ROUTE_REPAIR, EVENT_KIND_MEMBER and EVENT_KIND_JOIN_REFUSED, which document their values.
     """
-    size_bytes: builtins.int
+    size_bytes: _builtins.int
     """The size of the dropped datagram in bytes, or 0 if the size is unknown. Set for EVENT_KIND_DROPPED."""
-    destination: builtins.str
+    destination: _builtins.str
     """The recipient of a private message, or empty if the message is for all nodes. Set for EVENT_KIND_CLIENT. For
     EVENT_KIND_ROUTE_REPAIR, this is the node whose route is being repaired.
     """
-    hop_limit: builtins.int
+    hop_limit: _builtins.int
     """The remaining hop limit of the private message when it arrived. Set for EVENT_KIND_PRIVATE."""
-    file_name: builtins.str
+    file_name: _builtins.str
     """The name of the file that is being downloaded. Set for download events."""
-    metahash: builtins.str
+    metahash: _builtins.str
     """The metahash of the file that is being downloaded, as 64 hexadecimal digits. Set for download events."""
-    chunk: builtins.int
+    chunk: _builtins.int
     """The number of the requested chunk, starting at 1, or 0 for the metafile. Set for EVENT_KIND_DOWNLOADING."""
-    search_id: builtins.int
+    search_id: _builtins.int
     """The ID of the search. Set for EVENT_KIND_SEARCH_FINISHED and EVENT_KIND_SEARCH_ENDED."""
-    search_end_reason: global___SearchEndReason.ValueType
+    search_end_reason: Global___SearchEndReason.ValueType
     """The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode. For
     EVENT_KIND_MEMBER, this is the member's epoch.
     """
-    best_effort: builtins.bool
+    best_effort: _builtins.bool
     """True if the event is about a best-effort message. Set for EVENT_KIND_CLIENT, EVENT_KIND_PRIVATE and
     EVENT_KIND_DROPPED, which then also have the message's `id`, `destination` and payload.
     """
-    @property
-    def time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def time(self) -> _timestamp_pb2.Timestamp:
         """The time at which the event occurred."""
 
-    @property
-    def gap(self) -> global___Gap:
+    @_builtins.property
+    def gap(self) -> Global___Gap:
         """The skipped rumors. Set for EVENT_KIND_GAP."""
 
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[Global___VersionVectorEntry]:
         """The version vector that the peer sent. Set for EVENT_KIND_STATUS."""
 
-    @property
-    def found(self) -> global___SearchMatch:
+    @_builtins.property
+    def found(self) -> Global___SearchMatch:
         """The match that the search found. Set for EVENT_KIND_FOUND."""
 
     def __init__(
         self,
         *,
-        kind: global___EventKind.ValueType = ...,
-        time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        peer: builtins.str = ...,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        gap: global___Gap | None = ...,
-        text: builtins.str = ...,
-        data: builtins.bytes = ...,
-        topic: builtins.str = ...,
-        accepted: builtins.bool = ...,
-        heads: builtins.bool = ...,
-        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
-        reason: builtins.str = ...,
-        size_bytes: builtins.int = ...,
-        destination: builtins.str = ...,
-        hop_limit: builtins.int = ...,
-        file_name: builtins.str = ...,
-        metahash: builtins.str = ...,
-        chunk: builtins.int = ...,
-        found: global___SearchMatch | None = ...,
-        search_id: builtins.int = ...,
-        search_end_reason: global___SearchEndReason.ValueType = ...,
-        epoch: builtins.str | None = ...,
-        best_effort: builtins.bool = ...,
+        kind: Global___EventKind.ValueType = ...,
+        time: _timestamp_pb2.Timestamp | None = ...,
+        peer: _builtins.str = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        gap: Global___Gap | None = ...,
+        text: _builtins.str = ...,
+        data: _builtins.bytes = ...,
+        topic: _builtins.str = ...,
+        accepted: _builtins.bool = ...,
+        heads: _builtins.bool = ...,
+        version_vector: _abc.Iterable[Global___VersionVectorEntry] | None = ...,
+        reason: _builtins.str = ...,
+        size_bytes: _builtins.int = ...,
+        destination: _builtins.str = ...,
+        hop_limit: _builtins.int = ...,
+        file_name: _builtins.str = ...,
+        metahash: _builtins.str = ...,
+        chunk: _builtins.int = ...,
+        found: Global___SearchMatch | None = ...,
+        search_id: _builtins.int = ...,
+        search_end_reason: Global___SearchEndReason.ValueType = ...,
+        epoch: _builtins.str | None = ...,
+        best_effort: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "found", b"found", "gap", b"gap", "payload", b"payload", "text", b"text", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "best_effort", b"best_effort", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "payload", b"payload", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "found", b"found", "gap", b"gap", "payload", b"payload", "text", b"text", "time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "accepted", b"accepted", "best_effort", b"best_effort", "chunk", b"chunk", "data", b"data", "destination", b"destination", "epoch", b"epoch", "file_name", b"file_name", "found", b"found", "gap", b"gap", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "payload", b"payload", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "topic", b"topic", "version_vector", b"version_vector"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["text", "data"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___TraceEvent = TraceEvent
+Global___TraceEvent: _TypeAlias = TraceEvent  # noqa: Y015
 
-@typing.final
-class ShutdownRequest(google.protobuf.message.Message):
+@_typing.final
+class ShutdownRequest(_message.Message):
     """Request message for NodeService.Shutdown.
 
     Errors:
@@ -3570,23 +3933,28 @@ class ShutdownRequest(google.protobuf.message.Message):
     - UNAVAILABLE (CLOSED): The handover was cut short, for example by a crash or a long pause. Messages may be lost.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ShutdownRequest = ShutdownRequest
+Global___ShutdownRequest: _TypeAlias = ShutdownRequest  # noqa: Y015
 
-@typing.final
-class ShutdownResponse(google.protobuf.message.Message):
+@_typing.final
+class ShutdownResponse(_message.Message):
     """Response message for NodeService.Shutdown."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NOTES_FIELD_NUMBER: builtins.int
-    @property
-    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    NOTES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """A warning if the node has stopped with messages that may be lost, for example private messages that were parked for
         an unreachable destination. Clients should show these notes to the user.
         """
@@ -3594,8 +3962,12 @@ class ShutdownResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        notes: collections.abc.Iterable[builtins.str] | None = ...,
+        notes: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["notes", b"notes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["notes", b"notes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ShutdownResponse = ShutdownResponse
+Global___ShutdownResponse: _TypeAlias = ShutdownResponse  # noqa: Y015

@@ -5,7 +5,7 @@ import warnings
 
 from peerster.v1 import node_pb2 as peerster_dot_v1_dot_node__pb2
 
-GRPC_GENERATED_VERSION = '1.71.2'
+GRPC_GENERATED_VERSION = '1.86.1'
 GRPC_VERSION = grpc.__version__
 _version_not_supported = False
 
@@ -18,14 +18,14 @@ except ImportError:
 if _version_not_supported:
     raise RuntimeError(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + f' but the generated code in peerster/v1/node_pb2_grpc.py depends on'
+        + ' but the generated code in peerster/v1/node_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
     )
 
 
-class NodeServiceStub(object):
+class NodeServiceStub:
     """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
     inspect the node's state.
     """
@@ -173,7 +173,7 @@ class NodeServiceStub(object):
                 _registered_method=True)
 
 
-class NodeServiceServicer(object):
+class NodeServiceServicer:
     """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
     inspect the node's state.
     """
@@ -655,7 +655,7 @@ def add_NodeServiceServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class NodeService(object):
+class NodeService:
     """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
     inspect the node's state.
     """

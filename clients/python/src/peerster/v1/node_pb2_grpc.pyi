@@ -8,30 +8,39 @@ Most clients need only the first four methods: SendMessage, ListMessages, AddPee
 "Errors and conventions" applies to every method. It follows the methods in node.proto and in the API reference.
 """
 
-import abc
-import collections.abc
-import grpc
-import grpc.aio
-import peerster.v1.node_pb2
-import typing
+from collections import abc as _abc
+from grpc import aio as _aio
+from peerster.v1 import node_pb2 as _node_pb2
+import abc as _abc_1
+import grpc as _grpc
+import sys
+import typing as _typing
 
-_T = typing.TypeVar("_T")
+if sys.version_info >= (3, 11):
+    from typing import Self as _Self
+else:
+    from typing_extensions import Self as _Self
 
-class _MaybeAsyncIterator(collections.abc.AsyncIterator[_T], collections.abc.Iterator[_T], metaclass=abc.ABCMeta): ...
+_T = _typing.TypeVar("_T")
 
-class _ServicerContext(grpc.ServicerContext, grpc.aio.ServicerContext):  # type: ignore[misc, type-arg]
+class _MaybeAsyncIterator(_abc.AsyncIterator[_T], _abc.Iterator[_T], metaclass=_abc_1.ABCMeta): ...
+
+class _ServicerContext(_grpc.ServicerContext, _aio.ServicerContext):  # type: ignore[misc, type-arg]
     ...
+
+GRPC_GENERATED_VERSION: str
+GRPC_VERSION: str
 
 class NodeServiceStub:
     """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
     inspect the node's state.
     """
 
-    def __init__(self, channel: typing.Union[grpc.Channel, grpc.aio.Channel]) -> None: ...
-    SendMessage: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.SendMessageRequest,
-        peerster.v1.node_pb2.SendMessageResponse,
-    ]
+    @_typing.overload
+    def __new__(cls, channel: _grpc.Channel) -> _Self: ...
+    @_typing.overload
+    def __new__(cls, channel: _aio.Channel) -> NodeServiceAsyncStub: ...
+    SendMessage: _grpc.UnaryUnaryMultiCallable[_node_pb2.SendMessageRequest, _node_pb2.SendMessageResponse]
     """Publishes a message to all nodes, or sends a private message to one node.
 
     The call returns when this node has accepted the message. If the node has a data directory, the call also waits
@@ -43,11 +52,7 @@ class NodeServiceStub:
     the destination, and with RESOURCE_EXHAUSTED if the peers or the disk do not catch up in time. See
     SendMessageRequest for details and other errors.
     """
-
-    ListMessages: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListMessagesRequest,
-        peerster.v1.node_pb2.ListMessagesResponse,
-    ]
+    ListMessages: _grpc.UnaryUnaryMultiCallable[_node_pb2.ListMessagesRequest, _node_pb2.ListMessagesResponse]
     """Lists the messages in the node's log, oldest first by default.
 
     The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
@@ -56,11 +61,7 @@ class NodeServiceStub:
     Fails with INVALID_ARGUMENT if the page token or the filter is invalid, and with OUT_OF_RANGE if the page token has
     expired. See ListMessagesRequest for the error reasons.
     """
-
-    AddPeer: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AddPeerRequest,
-        peerster.v1.node_pb2.AddPeerResponse,
-    ]
+    AddPeer: _grpc.UnaryUnaryMultiCallable[_node_pb2.AddPeerRequest, _node_pb2.AddPeerResponse]
     """Adds a configured peer to the node.
 
     If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
@@ -69,11 +70,7 @@ class NodeServiceStub:
     Fails with INVALID_ARGUMENT if the address is malformed, cannot be resolved, or is the node's own address. See
     AddPeerRequest for details and other errors.
     """
-
-    WatchRumors: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchRumorsRequest,
-        peerster.v1.node_pb2.WatchRumorsResponse,
-    ]
+    WatchRumors: _grpc.UnaryStreamMultiCallable[_node_pb2.WatchRumorsRequest, _node_pb2.WatchRumorsResponse]
     """Streams messages as the node accepts them, including simple and private messages.
 
     The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
@@ -85,17 +82,9 @@ class NodeServiceStub:
 
     If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
     """
-
-    GetNode: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetNodeRequest,
-        peerster.v1.node_pb2.GetNodeResponse,
-    ]
+    GetNode: _grpc.UnaryUnaryMultiCallable[_node_pb2.GetNodeRequest, _node_pb2.GetNodeResponse]
     """Returns the node's identity, settings and packet counters."""
-
-    BatchSendMessages: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.BatchSendMessagesRequest,
-        peerster.v1.node_pb2.BatchSendMessagesResponse,
-    ]
+    BatchSendMessages: _grpc.UnaryUnaryMultiCallable[_node_pb2.BatchSendMessagesRequest, _node_pb2.BatchSendMessagesResponse]
     """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
     than SendMessage. To send a private message, use SendMessage.
 
@@ -106,11 +95,7 @@ class NodeServiceStub:
     Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
     peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
     """
-
-    RemovePeer: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.RemovePeerRequest,
-        peerster.v1.node_pb2.RemovePeerResponse,
-    ]
+    RemovePeer: _grpc.UnaryUnaryMultiCallable[_node_pb2.RemovePeerRequest, _node_pb2.RemovePeerResponse]
     """Removes a peer from the node.
 
     The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -120,17 +105,9 @@ class NodeServiceStub:
 
     Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
     """
-
-    ListPeers: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListPeersRequest,
-        peerster.v1.node_pb2.ListPeersResponse,
-    ]
+    ListPeers: _grpc.UnaryUnaryMultiCallable[_node_pb2.ListPeersRequest, _node_pb2.ListPeersResponse]
     """Lists the node's configured peers, followed by its discovered peers."""
-
-    ListMembers: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListMembersRequest,
-        peerster.v1.node_pb2.ListMembersResponse,
-    ]
+    ListMembers: _grpc.UnaryUnaryMultiCallable[_node_pb2.ListMembersRequest, _node_pb2.ListMembersResponse]
     """Lists the members of the node's cluster, including the node itself, ordered by name.
 
     The result is this node's view, which can lag behind the views of other members. Members that have failed or left
@@ -138,11 +115,7 @@ class NodeServiceStub:
 
     Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
     """
-
-    WatchMembers: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchMembersRequest,
-        peerster.v1.node_pb2.WatchMembersResponse,
-    ]
+    WatchMembers: _grpc.UnaryStreamMultiCallable[_node_pb2.WatchMembersRequest, _node_pb2.WatchMembersResponse]
     """Streams a snapshot of the cluster's members, followed by every change.
 
     The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
@@ -153,11 +126,7 @@ class NodeServiceStub:
     Fails with FAILED_PRECONDITION if the node runs without membership, and with UNAVAILABLE if the node shuts down.
     See WatchMembersRequest for the error reasons.
     """
-
-    Join: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.JoinRequest,
-        peerster.v1.node_pb2.JoinResponse,
-    ]
+    Join: _grpc.UnaryUnaryMultiCallable[_node_pb2.JoinRequest, _node_pb2.JoinResponse]
     """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
     The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
@@ -168,11 +137,7 @@ class NodeServiceStub:
     responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
     JoinRequest for the error reasons.
     """
-
-    UpdateTags: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.UpdateTagsRequest,
-        peerster.v1.node_pb2.UpdateTagsResponse,
-    ]
+    UpdateTags: _grpc.UnaryUnaryMultiCallable[_node_pb2.UpdateTagsRequest, _node_pb2.UpdateTagsResponse]
     """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
     The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
@@ -181,11 +146,7 @@ class NodeServiceStub:
     Fails with FAILED_PRECONDITION if the node runs without membership, and with INVALID_ARGUMENT if a tag is malformed
     or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
     """
-
-    ForceLeave: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ForceLeaveRequest,
-        peerster.v1.node_pb2.ForceLeaveResponse,
-    ]
+    ForceLeave: _grpc.UnaryUnaryMultiCallable[_node_pb2.ForceLeaveRequest, _node_pb2.ForceLeaveResponse]
     """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
     node or a configured peer.
 
@@ -196,11 +157,7 @@ class NodeServiceStub:
     Fails with FAILED_PRECONDITION if the member is alive, and with NOT_FOUND if the name is unknown. See
     ForceLeaveRequest for the error reasons.
     """
-
-    SearchFiles: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.SearchFilesRequest,
-        peerster.v1.node_pb2.SearchFilesResponse,
-    ]
+    SearchFiles: _grpc.UnaryStreamMultiCallable[_node_pb2.SearchFilesRequest, _node_pb2.SearchFilesResponse]
     """Searches other nodes for files whose names match the given keywords.
 
     The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -210,26 +167,14 @@ class NodeServiceStub:
     Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
     SearchFilesRequest for the error reasons.
     """
-
-    CancelSearch: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.CancelSearchRequest,
-        peerster.v1.node_pb2.CancelSearchResponse,
-    ]
+    CancelSearch: _grpc.UnaryUnaryMultiCallable[_node_pb2.CancelSearchRequest, _node_pb2.CancelSearchResponse]
     """Cancels a file search. The call has no effect if the search has already ended.
 
     Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
     """
-
-    ListRoutes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListRoutesRequest,
-        peerster.v1.node_pb2.ListRoutesResponse,
-    ]
+    ListRoutes: _grpc.UnaryUnaryMultiCallable[_node_pb2.ListRoutesRequest, _node_pb2.ListRoutesResponse]
     """Lists the node's routing table, which maps each known destination to its next hop."""
-
-    AnnounceRoute: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AnnounceRouteRequest,
-        peerster.v1.node_pb2.AnnounceRouteResponse,
-    ]
+    AnnounceRoute: _grpc.UnaryUnaryMultiCallable[_node_pb2.AnnounceRouteRequest, _node_pb2.AnnounceRouteResponse]
     """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
     Use this method so that course nodes can send private messages to a node that has published nothing. To announce
@@ -237,11 +182,7 @@ class NodeServiceStub:
 
     Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
     """
-
-    ShareFile: grpc.StreamUnaryMultiCallable[
-        peerster.v1.node_pb2.ShareFileRequest,
-        peerster.v1.node_pb2.ShareFileResponse,
-    ]
+    ShareFile: _grpc.StreamUnaryMultiCallable[_node_pb2.ShareFileRequest, _node_pb2.ShareFileResponse]
     """Makes a file available for other nodes to search for and download.
 
     Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
@@ -251,17 +192,9 @@ class NodeServiceStub:
     Fails with INVALID_ARGUMENT if the file is empty or larger than 1 GiB, and with NOT_FOUND if the path does not
     exist. See ShareFileRequest for the error reasons.
     """
-
-    ListFiles: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListFilesRequest,
-        peerster.v1.node_pb2.ListFilesResponse,
-    ]
+    ListFiles: _grpc.UnaryUnaryMultiCallable[_node_pb2.ListFilesRequest, _node_pb2.ListFilesResponse]
     """Lists the files that the node has shared or downloaded, including incomplete downloads."""
-
-    DownloadFile: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.DownloadFileRequest,
-        peerster.v1.node_pb2.DownloadFileResponse,
-    ]
+    DownloadFile: _grpc.UnaryStreamMultiCallable[_node_pb2.DownloadFileRequest, _node_pb2.DownloadFileResponse]
     """Downloads a file from other nodes and saves it in the node's downloads directory.
 
     The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
@@ -272,30 +205,18 @@ class NodeServiceStub:
     Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
     responding. See DownloadFileRequest for details and other errors.
     """
-
-    ReadFile: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.ReadFileRequest,
-        peerster.v1.node_pb2.ReadFileResponse,
-    ]
+    ReadFile: _grpc.UnaryStreamMultiCallable[_node_pb2.ReadFileRequest, _node_pb2.ReadFileResponse]
     """Streams the content of a file that the node has shared or downloaded.
 
     Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
     ReadFileRequest for the error reasons.
     """
-
-    CancelDownload: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.CancelDownloadRequest,
-        peerster.v1.node_pb2.CancelDownloadResponse,
-    ]
+    CancelDownload: _grpc.UnaryUnaryMultiCallable[_node_pb2.CancelDownloadRequest, _node_pb2.CancelDownloadResponse]
     """Cancels a download. The node keeps the chunks that it has already received.
 
     Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
     """
-
-    DeleteFile: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.DeleteFileRequest,
-        peerster.v1.node_pb2.DeleteFileResponse,
-    ]
+    DeleteFile: _grpc.UnaryUnaryMultiCallable[_node_pb2.DeleteFileRequest, _node_pb2.DeleteFileResponse]
     """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
 
     The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
@@ -303,22 +224,14 @@ class NodeServiceStub:
 
     Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
     """
-
-    GetVersionVector: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetVersionVectorRequest,
-        peerster.v1.node_pb2.GetVersionVectorResponse,
-    ]
+    GetVersionVector: _grpc.UnaryUnaryMultiCallable[_node_pb2.GetVersionVectorRequest, _node_pb2.GetVersionVectorResponse]
     """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
     every rumor.
 
     In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
     If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
     """
-
-    AwaitRumors: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AwaitRumorsRequest,
-        peerster.v1.node_pb2.AwaitRumorsResponse,
-    ]
+    AwaitRumors: _grpc.UnaryUnaryMultiCallable[_node_pb2.AwaitRumorsRequest, _node_pb2.AwaitRumorsResponse]
     """Waits until the node has received all rumors up to the given version vector.
 
     To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
@@ -327,11 +240,7 @@ class NodeServiceStub:
     Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
     errors.
     """
-
-    WatchEvents: grpc.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchEventsRequest,
-        peerster.v1.node_pb2.WatchEventsResponse,
-    ]
+    WatchEvents: _grpc.UnaryStreamMultiCallable[_node_pb2.WatchEventsRequest, _node_pb2.WatchEventsResponse]
     """Streams the node's protocol events, for debugging and tracing.
 
     The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
@@ -339,11 +248,7 @@ class NodeServiceStub:
 
     Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
     """
-
-    Shutdown: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ShutdownRequest,
-        peerster.v1.node_pb2.ShutdownResponse,
-    ]
+    Shutdown: _grpc.UnaryUnaryMultiCallable[_node_pb2.ShutdownRequest, _node_pb2.ShutdownResponse]
     """Shuts down the node gracefully, as if it had received SIGTERM.
 
     The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
@@ -355,15 +260,14 @@ class NodeServiceStub:
     details.
     """
 
-class NodeServiceAsyncStub:
+@_typing.type_check_only
+class NodeServiceAsyncStub(NodeServiceStub):
     """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
     inspect the node's state.
     """
 
-    SendMessage: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.SendMessageRequest,
-        peerster.v1.node_pb2.SendMessageResponse,
-    ]
+    def __init__(self, channel: _aio.Channel) -> None: ...
+    SendMessage: _aio.UnaryUnaryMultiCallable[_node_pb2.SendMessageRequest, _node_pb2.SendMessageResponse]  # type: ignore[assignment]
     """Publishes a message to all nodes, or sends a private message to one node.
 
     The call returns when this node has accepted the message. If the node has a data directory, the call also waits
@@ -375,11 +279,7 @@ class NodeServiceAsyncStub:
     the destination, and with RESOURCE_EXHAUSTED if the peers or the disk do not catch up in time. See
     SendMessageRequest for details and other errors.
     """
-
-    ListMessages: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListMessagesRequest,
-        peerster.v1.node_pb2.ListMessagesResponse,
-    ]
+    ListMessages: _aio.UnaryUnaryMultiCallable[_node_pb2.ListMessagesRequest, _node_pb2.ListMessagesResponse]  # type: ignore[assignment]
     """Lists the messages in the node's log, oldest first by default.
 
     The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
@@ -388,11 +288,7 @@ class NodeServiceAsyncStub:
     Fails with INVALID_ARGUMENT if the page token or the filter is invalid, and with OUT_OF_RANGE if the page token has
     expired. See ListMessagesRequest for the error reasons.
     """
-
-    AddPeer: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AddPeerRequest,
-        peerster.v1.node_pb2.AddPeerResponse,
-    ]
+    AddPeer: _aio.UnaryUnaryMultiCallable[_node_pb2.AddPeerRequest, _node_pb2.AddPeerResponse]  # type: ignore[assignment]
     """Adds a configured peer to the node.
 
     If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
@@ -401,11 +297,7 @@ class NodeServiceAsyncStub:
     Fails with INVALID_ARGUMENT if the address is malformed, cannot be resolved, or is the node's own address. See
     AddPeerRequest for details and other errors.
     """
-
-    WatchRumors: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchRumorsRequest,
-        peerster.v1.node_pb2.WatchRumorsResponse,
-    ]
+    WatchRumors: _aio.UnaryStreamMultiCallable[_node_pb2.WatchRumorsRequest, _node_pb2.WatchRumorsResponse]  # type: ignore[assignment]
     """Streams messages as the node accepts them, including simple and private messages.
 
     The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
@@ -417,17 +309,9 @@ class NodeServiceAsyncStub:
 
     If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
     """
-
-    GetNode: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetNodeRequest,
-        peerster.v1.node_pb2.GetNodeResponse,
-    ]
+    GetNode: _aio.UnaryUnaryMultiCallable[_node_pb2.GetNodeRequest, _node_pb2.GetNodeResponse]  # type: ignore[assignment]
     """Returns the node's identity, settings and packet counters."""
-
-    BatchSendMessages: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.BatchSendMessagesRequest,
-        peerster.v1.node_pb2.BatchSendMessagesResponse,
-    ]
+    BatchSendMessages: _aio.UnaryUnaryMultiCallable[_node_pb2.BatchSendMessagesRequest, _node_pb2.BatchSendMessagesResponse]  # type: ignore[assignment]
     """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
     than SendMessage. To send a private message, use SendMessage.
 
@@ -438,11 +322,7 @@ class NodeServiceAsyncStub:
     Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
     peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
     """
-
-    RemovePeer: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.RemovePeerRequest,
-        peerster.v1.node_pb2.RemovePeerResponse,
-    ]
+    RemovePeer: _aio.UnaryUnaryMultiCallable[_node_pb2.RemovePeerRequest, _node_pb2.RemovePeerResponse]  # type: ignore[assignment]
     """Removes a peer from the node.
 
     The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -452,17 +332,9 @@ class NodeServiceAsyncStub:
 
     Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
     """
-
-    ListPeers: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListPeersRequest,
-        peerster.v1.node_pb2.ListPeersResponse,
-    ]
+    ListPeers: _aio.UnaryUnaryMultiCallable[_node_pb2.ListPeersRequest, _node_pb2.ListPeersResponse]  # type: ignore[assignment]
     """Lists the node's configured peers, followed by its discovered peers."""
-
-    ListMembers: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListMembersRequest,
-        peerster.v1.node_pb2.ListMembersResponse,
-    ]
+    ListMembers: _aio.UnaryUnaryMultiCallable[_node_pb2.ListMembersRequest, _node_pb2.ListMembersResponse]  # type: ignore[assignment]
     """Lists the members of the node's cluster, including the node itself, ordered by name.
 
     The result is this node's view, which can lag behind the views of other members. Members that have failed or left
@@ -470,11 +342,7 @@ class NodeServiceAsyncStub:
 
     Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
     """
-
-    WatchMembers: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchMembersRequest,
-        peerster.v1.node_pb2.WatchMembersResponse,
-    ]
+    WatchMembers: _aio.UnaryStreamMultiCallable[_node_pb2.WatchMembersRequest, _node_pb2.WatchMembersResponse]  # type: ignore[assignment]
     """Streams a snapshot of the cluster's members, followed by every change.
 
     The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
@@ -485,11 +353,7 @@ class NodeServiceAsyncStub:
     Fails with FAILED_PRECONDITION if the node runs without membership, and with UNAVAILABLE if the node shuts down.
     See WatchMembersRequest for the error reasons.
     """
-
-    Join: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.JoinRequest,
-        peerster.v1.node_pb2.JoinResponse,
-    ]
+    Join: _aio.UnaryUnaryMultiCallable[_node_pb2.JoinRequest, _node_pb2.JoinResponse]  # type: ignore[assignment]
     """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
     The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
@@ -500,11 +364,7 @@ class NodeServiceAsyncStub:
     responds in time. If a live member has this node's name, the call fails with ALREADY_EXISTS and the node stops. See
     JoinRequest for the error reasons.
     """
-
-    UpdateTags: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.UpdateTagsRequest,
-        peerster.v1.node_pb2.UpdateTagsResponse,
-    ]
+    UpdateTags: _aio.UnaryUnaryMultiCallable[_node_pb2.UpdateTagsRequest, _node_pb2.UpdateTagsResponse]  # type: ignore[assignment]
     """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
     The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
@@ -513,11 +373,7 @@ class NodeServiceAsyncStub:
     Fails with FAILED_PRECONDITION if the node runs without membership, and with INVALID_ARGUMENT if a tag is malformed
     or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
     """
-
-    ForceLeave: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ForceLeaveRequest,
-        peerster.v1.node_pb2.ForceLeaveResponse,
-    ]
+    ForceLeave: _aio.UnaryUnaryMultiCallable[_node_pb2.ForceLeaveRequest, _node_pb2.ForceLeaveResponse]  # type: ignore[assignment]
     """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
     node or a configured peer.
 
@@ -528,11 +384,7 @@ class NodeServiceAsyncStub:
     Fails with FAILED_PRECONDITION if the member is alive, and with NOT_FOUND if the name is unknown. See
     ForceLeaveRequest for the error reasons.
     """
-
-    SearchFiles: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.SearchFilesRequest,
-        peerster.v1.node_pb2.SearchFilesResponse,
-    ]
+    SearchFiles: _aio.UnaryStreamMultiCallable[_node_pb2.SearchFilesRequest, _node_pb2.SearchFilesResponse]  # type: ignore[assignment]
     """Searches other nodes for files whose names match the given keywords.
 
     The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -542,26 +394,14 @@ class NodeServiceAsyncStub:
     Fails with INVALID_ARGUMENT if a new search has no keywords, and with NOT_FOUND if the search ID is unknown. See
     SearchFilesRequest for the error reasons.
     """
-
-    CancelSearch: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.CancelSearchRequest,
-        peerster.v1.node_pb2.CancelSearchResponse,
-    ]
+    CancelSearch: _aio.UnaryUnaryMultiCallable[_node_pb2.CancelSearchRequest, _node_pb2.CancelSearchResponse]  # type: ignore[assignment]
     """Cancels a file search. The call has no effect if the search has already ended.
 
     Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
     """
-
-    ListRoutes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListRoutesRequest,
-        peerster.v1.node_pb2.ListRoutesResponse,
-    ]
+    ListRoutes: _aio.UnaryUnaryMultiCallable[_node_pb2.ListRoutesRequest, _node_pb2.ListRoutesResponse]  # type: ignore[assignment]
     """Lists the node's routing table, which maps each known destination to its next hop."""
-
-    AnnounceRoute: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AnnounceRouteRequest,
-        peerster.v1.node_pb2.AnnounceRouteResponse,
-    ]
+    AnnounceRoute: _aio.UnaryUnaryMultiCallable[_node_pb2.AnnounceRouteRequest, _node_pb2.AnnounceRouteResponse]  # type: ignore[assignment]
     """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
     Use this method so that course nodes can send private messages to a node that has published nothing. To announce
@@ -569,11 +409,7 @@ class NodeServiceAsyncStub:
 
     Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
     """
-
-    ShareFile: grpc.aio.StreamUnaryMultiCallable[
-        peerster.v1.node_pb2.ShareFileRequest,
-        peerster.v1.node_pb2.ShareFileResponse,
-    ]
+    ShareFile: _aio.StreamUnaryMultiCallable[_node_pb2.ShareFileRequest, _node_pb2.ShareFileResponse]  # type: ignore[assignment]
     """Makes a file available for other nodes to search for and download.
 
     Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
@@ -583,17 +419,9 @@ class NodeServiceAsyncStub:
     Fails with INVALID_ARGUMENT if the file is empty or larger than 1 GiB, and with NOT_FOUND if the path does not
     exist. See ShareFileRequest for the error reasons.
     """
-
-    ListFiles: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ListFilesRequest,
-        peerster.v1.node_pb2.ListFilesResponse,
-    ]
+    ListFiles: _aio.UnaryUnaryMultiCallable[_node_pb2.ListFilesRequest, _node_pb2.ListFilesResponse]  # type: ignore[assignment]
     """Lists the files that the node has shared or downloaded, including incomplete downloads."""
-
-    DownloadFile: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.DownloadFileRequest,
-        peerster.v1.node_pb2.DownloadFileResponse,
-    ]
+    DownloadFile: _aio.UnaryStreamMultiCallable[_node_pb2.DownloadFileRequest, _node_pb2.DownloadFileResponse]  # type: ignore[assignment]
     """Downloads a file from other nodes and saves it in the node's downloads directory.
 
     The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
@@ -604,30 +432,18 @@ class NodeServiceAsyncStub:
     Fails with NOT_FOUND if no node is known to have the file, and with DEADLINE_EXCEEDED if the sources stop
     responding. See DownloadFileRequest for details and other errors.
     """
-
-    ReadFile: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.ReadFileRequest,
-        peerster.v1.node_pb2.ReadFileResponse,
-    ]
+    ReadFile: _aio.UnaryStreamMultiCallable[_node_pb2.ReadFileRequest, _node_pb2.ReadFileResponse]  # type: ignore[assignment]
     """Streams the content of a file that the node has shared or downloaded.
 
     Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
     ReadFileRequest for the error reasons.
     """
-
-    CancelDownload: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.CancelDownloadRequest,
-        peerster.v1.node_pb2.CancelDownloadResponse,
-    ]
+    CancelDownload: _aio.UnaryUnaryMultiCallable[_node_pb2.CancelDownloadRequest, _node_pb2.CancelDownloadResponse]  # type: ignore[assignment]
     """Cancels a download. The node keeps the chunks that it has already received.
 
     Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
     """
-
-    DeleteFile: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.DeleteFileRequest,
-        peerster.v1.node_pb2.DeleteFileResponse,
-    ]
+    DeleteFile: _aio.UnaryUnaryMultiCallable[_node_pb2.DeleteFileRequest, _node_pb2.DeleteFileResponse]  # type: ignore[assignment]
     """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
 
     The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
@@ -635,22 +451,14 @@ class NodeServiceAsyncStub:
 
     Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
     """
-
-    GetVersionVector: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetVersionVectorRequest,
-        peerster.v1.node_pb2.GetVersionVectorResponse,
-    ]
+    GetVersionVector: _aio.UnaryUnaryMultiCallable[_node_pb2.GetVersionVectorRequest, _node_pb2.GetVersionVectorResponse]  # type: ignore[assignment]
     """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
     every rumor.
 
     In a network of the testbed, a listed origin always has an entry for the epoch in which it last published a message.
     If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
     """
-
-    AwaitRumors: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.AwaitRumorsRequest,
-        peerster.v1.node_pb2.AwaitRumorsResponse,
-    ]
+    AwaitRumors: _aio.UnaryUnaryMultiCallable[_node_pb2.AwaitRumorsRequest, _node_pb2.AwaitRumorsResponse]  # type: ignore[assignment]
     """Waits until the node has received all rumors up to the given version vector.
 
     To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
@@ -659,11 +467,7 @@ class NodeServiceAsyncStub:
     Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
     errors.
     """
-
-    WatchEvents: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1.node_pb2.WatchEventsRequest,
-        peerster.v1.node_pb2.WatchEventsResponse,
-    ]
+    WatchEvents: _aio.UnaryStreamMultiCallable[_node_pb2.WatchEventsRequest, _node_pb2.WatchEventsResponse]  # type: ignore[assignment]
     """Streams the node's protocol events, for debugging and tracing.
 
     The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
@@ -671,11 +475,7 @@ class NodeServiceAsyncStub:
 
     Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
     """
-
-    Shutdown: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.ShutdownRequest,
-        peerster.v1.node_pb2.ShutdownResponse,
-    ]
+    Shutdown: _aio.UnaryUnaryMultiCallable[_node_pb2.ShutdownRequest, _node_pb2.ShutdownResponse]  # type: ignore[assignment]
     """Shuts down the node gracefully, as if it had received SIGTERM.
 
     The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
@@ -687,17 +487,17 @@ class NodeServiceAsyncStub:
     details.
     """
 
-class NodeServiceServicer(metaclass=abc.ABCMeta):
+class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
     """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
     inspect the node's state.
     """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def SendMessage(
         self,
-        request: peerster.v1.node_pb2.SendMessageRequest,
+        request: _node_pb2.SendMessageRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.SendMessageResponse, collections.abc.Awaitable[peerster.v1.node_pb2.SendMessageResponse]]:
+    ) -> _typing.Union[_node_pb2.SendMessageResponse, _abc.Awaitable[_node_pb2.SendMessageResponse]]:
         """Publishes a message to all nodes, or sends a private message to one node.
 
         The call returns when this node has accepted the message. If the node has a data directory, the call also waits
@@ -710,12 +510,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         SendMessageRequest for details and other errors.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListMessages(
         self,
-        request: peerster.v1.node_pb2.ListMessagesRequest,
+        request: _node_pb2.ListMessagesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ListMessagesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListMessagesResponse]]:
+    ) -> _typing.Union[_node_pb2.ListMessagesResponse, _abc.Awaitable[_node_pb2.ListMessagesResponse]]:
         """Lists the messages in the node's log, oldest first by default.
 
         The call returns one page of messages. To receive later messages as they arrive, pass the response's `resume_token`
@@ -725,12 +525,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         expired. See ListMessagesRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AddPeer(
         self,
-        request: peerster.v1.node_pb2.AddPeerRequest,
+        request: _node_pb2.AddPeerRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.AddPeerResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AddPeerResponse]]:
+    ) -> _typing.Union[_node_pb2.AddPeerResponse, _abc.Awaitable[_node_pb2.AddPeerResponse]]:
         """Adds a configured peer to the node.
 
         If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
@@ -740,12 +540,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         AddPeerRequest for details and other errors.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def WatchRumors(
         self,
-        request: peerster.v1.node_pb2.WatchRumorsRequest,
+        request: _node_pb2.WatchRumorsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.WatchRumorsResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.WatchRumorsResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_node_pb2.WatchRumorsResponse], _abc.AsyncIterator[_node_pb2.WatchRumorsResponse]]:
         """Streams messages as the node accepts them, including simple and private messages.
 
         The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
@@ -758,20 +558,20 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         If the node has a data directory, a stop ends a stream that is far behind sooner, because it can resume later.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetNode(
         self,
-        request: peerster.v1.node_pb2.GetNodeRequest,
+        request: _node_pb2.GetNodeRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.GetNodeResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetNodeResponse]]:
+    ) -> _typing.Union[_node_pb2.GetNodeResponse, _abc.Awaitable[_node_pb2.GetNodeResponse]]:
         """Returns the node's identity, settings and packet counters."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def BatchSendMessages(
         self,
-        request: peerster.v1.node_pb2.BatchSendMessagesRequest,
+        request: _node_pb2.BatchSendMessagesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.BatchSendMessagesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.BatchSendMessagesResponse]]:
+    ) -> _typing.Union[_node_pb2.BatchSendMessagesResponse, _abc.Awaitable[_node_pb2.BatchSendMessagesResponse]]:
         """Publishes up to 1,000 messages to all nodes, in order and with consecutive IDs. A batch costs much less per message
         than SendMessage. To send a private message, use SendMessage.
 
@@ -783,12 +583,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RemovePeer(
         self,
-        request: peerster.v1.node_pb2.RemovePeerRequest,
+        request: _node_pb2.RemovePeerRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.RemovePeerResponse, collections.abc.Awaitable[peerster.v1.node_pb2.RemovePeerResponse]]:
+    ) -> _typing.Union[_node_pb2.RemovePeerResponse, _abc.Awaitable[_node_pb2.RemovePeerResponse]]:
         """Removes a peer from the node.
 
         The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -799,20 +599,20 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Fails with INVALID_ARGUMENT if the address is invalid. See RemovePeerRequest for details.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListPeers(
         self,
-        request: peerster.v1.node_pb2.ListPeersRequest,
+        request: _node_pb2.ListPeersRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ListPeersResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListPeersResponse]]:
+    ) -> _typing.Union[_node_pb2.ListPeersResponse, _abc.Awaitable[_node_pb2.ListPeersResponse]]:
         """Lists the node's configured peers, followed by its discovered peers."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListMembers(
         self,
-        request: peerster.v1.node_pb2.ListMembersRequest,
+        request: _node_pb2.ListMembersRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ListMembersResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListMembersResponse]]:
+    ) -> _typing.Union[_node_pb2.ListMembersResponse, _abc.Awaitable[_node_pb2.ListMembersResponse]]:
         """Lists the members of the node's cluster, including the node itself, ordered by name.
 
         The result is this node's view, which can lag behind the views of other members. Members that have failed or left
@@ -821,12 +621,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Fails with FAILED_PRECONDITION if the node runs without membership. See ListMembersRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def WatchMembers(
         self,
-        request: peerster.v1.node_pb2.WatchMembersRequest,
+        request: _node_pb2.WatchMembersRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.WatchMembersResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.WatchMembersResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_node_pb2.WatchMembersResponse], _abc.AsyncIterator[_node_pb2.WatchMembersResponse]]:
         """Streams a snapshot of the cluster's members, followed by every change.
 
         The first response is always `snapshot`, and no change is lost between the snapshot and the responses that follow.
@@ -838,12 +638,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         See WatchMembersRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def Join(
         self,
-        request: peerster.v1.node_pb2.JoinRequest,
+        request: _node_pb2.JoinRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.JoinResponse, collections.abc.Awaitable[peerster.v1.node_pb2.JoinResponse]]:
+    ) -> _typing.Union[_node_pb2.JoinResponse, _abc.Awaitable[_node_pb2.JoinResponse]]:
         """Joins the node to the members at the given addresses, which merges their views of the cluster.
 
         The call returns when the node has reached at least one of the addresses. It is safe to repeat the call. The
@@ -855,12 +655,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         JoinRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def UpdateTags(
         self,
-        request: peerster.v1.node_pb2.UpdateTagsRequest,
+        request: _node_pb2.UpdateTagsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.UpdateTagsResponse, collections.abc.Awaitable[peerster.v1.node_pb2.UpdateTagsResponse]]:
+    ) -> _typing.Union[_node_pb2.UpdateTagsResponse, _abc.Awaitable[_node_pb2.UpdateTagsResponse]]:
         """Sets and removes tags of this node. Tags that the request does not mention keep their values.
 
         The update is atomic, and the other members report it as a change with MEMBER_CHANGE_REASON_UPDATED. The call does
@@ -870,12 +670,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         or the tags would exceed 512 bytes. See UpdateTagsRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ForceLeave(
         self,
-        request: peerster.v1.node_pb2.ForceLeaveRequest,
+        request: _node_pb2.ForceLeaveRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ForceLeaveResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ForceLeaveResponse]]:
+    ) -> _typing.Union[_node_pb2.ForceLeaveResponse, _abc.Awaitable[_node_pb2.ForceLeaveResponse]]:
         """Retires a failed member: all members report it as left and stop dialing its address, unless the address is a seed
         node or a configured peer.
 
@@ -887,12 +687,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         ForceLeaveRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def SearchFiles(
         self,
-        request: peerster.v1.node_pb2.SearchFilesRequest,
+        request: _node_pb2.SearchFilesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.SearchFilesResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.SearchFilesResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_node_pb2.SearchFilesResponse], _abc.AsyncIterator[_node_pb2.SearchFilesResponse]]:
         """Searches other nodes for files whose names match the given keywords.
 
         The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
@@ -903,31 +703,31 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         SearchFilesRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def CancelSearch(
         self,
-        request: peerster.v1.node_pb2.CancelSearchRequest,
+        request: _node_pb2.CancelSearchRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.CancelSearchResponse, collections.abc.Awaitable[peerster.v1.node_pb2.CancelSearchResponse]]:
+    ) -> _typing.Union[_node_pb2.CancelSearchResponse, _abc.Awaitable[_node_pb2.CancelSearchResponse]]:
         """Cancels a file search. The call has no effect if the search has already ended.
 
         Fails with NOT_FOUND if the search ID is unknown. See CancelSearchRequest for details.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListRoutes(
         self,
-        request: peerster.v1.node_pb2.ListRoutesRequest,
+        request: _node_pb2.ListRoutesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ListRoutesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListRoutesResponse]]:
+    ) -> _typing.Union[_node_pb2.ListRoutesResponse, _abc.Awaitable[_node_pb2.ListRoutesResponse]]:
         """Lists the node's routing table, which maps each known destination to its next hop."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AnnounceRoute(
         self,
-        request: peerster.v1.node_pb2.AnnounceRouteRequest,
+        request: _node_pb2.AnnounceRouteRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.AnnounceRouteResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AnnounceRouteResponse]]:
+    ) -> _typing.Union[_node_pb2.AnnounceRouteResponse, _abc.Awaitable[_node_pb2.AnnounceRouteResponse]]:
         """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
 
         Use this method so that course nodes can send private messages to a node that has published nothing. To announce
@@ -936,12 +736,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Fails with FAILED_PRECONDITION in simple mode. See AnnounceRouteRequest for details.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ShareFile(
         self,
-        request_iterator: _MaybeAsyncIterator[peerster.v1.node_pb2.ShareFileRequest],
+        request_iterator: _MaybeAsyncIterator[_node_pb2.ShareFileRequest],
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ShareFileResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ShareFileResponse]]:
+    ) -> _typing.Union[_node_pb2.ShareFileResponse, _abc.Awaitable[_node_pb2.ShareFileResponse]]:
         """Makes a file available for other nodes to search for and download.
 
         Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
@@ -952,20 +752,20 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         exist. See ShareFileRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListFiles(
         self,
-        request: peerster.v1.node_pb2.ListFilesRequest,
+        request: _node_pb2.ListFilesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ListFilesResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListFilesResponse]]:
+    ) -> _typing.Union[_node_pb2.ListFilesResponse, _abc.Awaitable[_node_pb2.ListFilesResponse]]:
         """Lists the files that the node has shared or downloaded, including incomplete downloads."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def DownloadFile(
         self,
-        request: peerster.v1.node_pb2.DownloadFileRequest,
+        request: _node_pb2.DownloadFileRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.DownloadFileResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.DownloadFileResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_node_pb2.DownloadFileResponse], _abc.AsyncIterator[_node_pb2.DownloadFileResponse]]:
         """Downloads a file from other nodes and saves it in the node's downloads directory.
 
         The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
@@ -977,35 +777,35 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         responding. See DownloadFileRequest for details and other errors.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ReadFile(
         self,
-        request: peerster.v1.node_pb2.ReadFileRequest,
+        request: _node_pb2.ReadFileRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.ReadFileResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.ReadFileResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_node_pb2.ReadFileResponse], _abc.AsyncIterator[_node_pb2.ReadFileResponse]]:
         """Streams the content of a file that the node has shared or downloaded.
 
         Fails with NOT_FOUND if the file is unknown, and with FAILED_PRECONDITION if its download is incomplete. See
         ReadFileRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def CancelDownload(
         self,
-        request: peerster.v1.node_pb2.CancelDownloadRequest,
+        request: _node_pb2.CancelDownloadRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.CancelDownloadResponse, collections.abc.Awaitable[peerster.v1.node_pb2.CancelDownloadResponse]]:
+    ) -> _typing.Union[_node_pb2.CancelDownloadResponse, _abc.Awaitable[_node_pb2.CancelDownloadResponse]]:
         """Cancels a download. The node keeps the chunks that it has already received.
 
         Fails with NOT_FOUND if the file is not being downloaded. See CancelDownloadRequest for details.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def DeleteFile(
         self,
-        request: peerster.v1.node_pb2.DeleteFileRequest,
+        request: _node_pb2.DeleteFileRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.DeleteFileResponse, collections.abc.Awaitable[peerster.v1.node_pb2.DeleteFileResponse]]:
+    ) -> _typing.Union[_node_pb2.DeleteFileResponse, _abc.Awaitable[_node_pb2.DeleteFileResponse]]:
         """Deletes a shared or downloaded file from the node, and frees the chunks that no other file uses.
 
         The node stops listing and serving the file, and cancels its download if one is running. Copies in the shared and
@@ -1014,12 +814,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Fails with NOT_FOUND if the file is unknown. See DeleteFileRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetVersionVector(
         self,
-        request: peerster.v1.node_pb2.GetVersionVectorRequest,
+        request: _node_pb2.GetVersionVectorRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.GetVersionVectorResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetVersionVectorResponse]]:
+    ) -> _typing.Union[_node_pb2.GetVersionVectorResponse, _abc.Awaitable[_node_pb2.GetVersionVectorResponse]]:
         """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
         every rumor.
 
@@ -1027,12 +827,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         If the node has not seen that epoch, the entry comes first and its `last_id` is 0. Omit such entries from a wait.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AwaitRumors(
         self,
-        request: peerster.v1.node_pb2.AwaitRumorsRequest,
+        request: _node_pb2.AwaitRumorsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.AwaitRumorsResponse, collections.abc.Awaitable[peerster.v1.node_pb2.AwaitRumorsResponse]]:
+    ) -> _typing.Union[_node_pb2.AwaitRumorsResponse, _abc.Awaitable[_node_pb2.AwaitRumorsResponse]]:
         """Waits until the node has received all rumors up to the given version vector.
 
         To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
@@ -1042,12 +842,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         errors.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def WatchEvents(
         self,
-        request: peerster.v1.node_pb2.WatchEventsRequest,
+        request: _node_pb2.WatchEventsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1.node_pb2.WatchEventsResponse], collections.abc.AsyncIterator[peerster.v1.node_pb2.WatchEventsResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_node_pb2.WatchEventsResponse], _abc.AsyncIterator[_node_pb2.WatchEventsResponse]]:
         """Streams the node's protocol events, for debugging and tracing.
 
         The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
@@ -1056,12 +856,12 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         Fails with UNAVAILABLE if the node shuts down. See WatchEventsRequest for the error reasons.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def Shutdown(
         self,
-        request: peerster.v1.node_pb2.ShutdownRequest,
+        request: _node_pb2.ShutdownRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.ShutdownResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ShutdownResponse]]:
+    ) -> _typing.Union[_node_pb2.ShutdownResponse, _abc.Awaitable[_node_pb2.ShutdownResponse]]:
         """Shuts down the node gracefully, as if it had received SIGTERM.
 
         The node stops accepting messages and hands over the messages that no remaining neighbor has. The call returns when
@@ -1073,4 +873,4 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         details.
         """
 
-def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...
+def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

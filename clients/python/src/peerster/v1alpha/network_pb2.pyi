@@ -51,31 +51,31 @@ command-line users. The following errors are common to many methods and are not 
 - INTERNAL (INTERNAL): The server encountered an unexpected error. See the server's standard error for details.
 """
 
-import builtins
-import collections.abc
-import google.protobuf.descriptor
-import google.protobuf.duration_pb2
-import google.protobuf.internal.containers
-import google.protobuf.internal.enum_type_wrapper
-import google.protobuf.message
-import google.protobuf.timestamp_pb2
-import peerster.v1.node_pb2
+from collections import abc as _abc
+from google.protobuf import descriptor as _descriptor
+from google.protobuf import duration_pb2 as _duration_pb2
+from google.protobuf import message as _message
+from google.protobuf import timestamp_pb2 as _timestamp_pb2
+from google.protobuf.internal import containers as _containers
+from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
+from peerster.v1 import node_pb2 as _node_pb2
+import builtins as _builtins
 import sys
-import typing
+import typing as _typing
 
-if sys.version_info >= (3, 10):
-    import typing as typing_extensions
+if sys.version_info >= (3, 11):
+    from typing import TypeAlias as _TypeAlias, Never as _Never
 else:
-    import typing_extensions
+    from typing_extensions import TypeAlias as _TypeAlias, Never as _Never
 
-DESCRIPTOR: google.protobuf.descriptor.FileDescriptor
+DESCRIPTOR: _descriptor.FileDescriptor
 
 class _NetworkEngine:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _NetworkEngineEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NetworkEngine.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _NetworkEngineEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NetworkEngine.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     NETWORK_ENGINE_UNSPECIFIED: _NetworkEngine.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     NETWORK_ENGINE_EMULATED: _NetworkEngine.ValueType  # 1
@@ -110,14 +110,14 @@ NETWORK_ENGINE_ATTACHED: NetworkEngine.ValueType  # 4
 `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
 docs/guides/attached-nodes.md.
 """
-global___NetworkEngine = NetworkEngine
+Global___NetworkEngine: _TypeAlias = NetworkEngine  # noqa: Y015
 
 class _NodeState:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _NodeStateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NodeState.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _NodeStateEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeState.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     NODE_STATE_UNSPECIFIED: _NodeState.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     NODE_STATE_UP: _NodeState.ValueType  # 1
@@ -142,14 +142,14 @@ NODE_STATE_DOWN: NodeState.ValueType  # 3
 """The node has crashed and can be restarted."""
 NODE_STATE_REMOVED: NodeState.ValueType  # 4
 """The node has been permanently removed from the network."""
-global___NodeState = NodeState
+Global___NodeState: _TypeAlias = NodeState  # noqa: Y015
 
 class _NodeMemory:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _NodeMemoryEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NodeMemory.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _NodeMemoryEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeMemory.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     NODE_MEMORY_UNSPECIFIED: _NodeMemory.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     NODE_MEMORY_KEPT: _NodeMemory.ValueType  # 1
@@ -174,14 +174,14 @@ NODE_MEMORY_LOST: NodeMemory.ValueType  # 2
 """The node restarts under the same name without its in-memory state. If the network has storage enabled, the node
 restores its log from disk.
 """
-global___NodeMemory = NodeMemory
+Global___NodeMemory: _TypeAlias = NodeMemory  # noqa: Y015
 
 class _NodeChange:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _NodeChangeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NodeChange.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _NodeChangeEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeChange.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     NODE_CHANGE_UNSPECIFIED: _NodeChange.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     NODE_CHANGE_ADDED: _NodeChange.ValueType  # 1
@@ -218,14 +218,14 @@ NODE_CHANGE_REMOVED: NodeChange.ValueType  # 6
 """The node was permanently removed from the network."""
 NODE_CHANGE_RESTARTED_WITHOUT_STATE: NodeChange.ValueType  # 7
 """The node restarted without its in-memory state."""
-global___NodeChange = NodeChange
+Global___NodeChange: _TypeAlias = NodeChange  # noqa: Y015
 
 class _NetworkEventKind:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _NetworkEventKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NetworkEventKind.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _NetworkEventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NetworkEventKind.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     NETWORK_EVENT_KIND_UNSPECIFIED: _NetworkEventKind.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     NETWORK_EVENT_KIND_PACKET: _NetworkEventKind.ValueType  # 1
@@ -266,14 +266,14 @@ NETWORK_EVENT_KIND_MEMBER: NetworkEventKind.ValueType  # 7
 """A member changed in a node's member list."""
 NETWORK_EVENT_KIND_MOVE: NetworkEventKind.ValueType  # 8
 """MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them."""
-global___NetworkEventKind = NetworkEventKind
+Global___NetworkEventKind: _TypeAlias = NetworkEventKind  # noqa: Y015
 
 class _ProgramInterface:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _ProgramInterfaceEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_ProgramInterface.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _ProgramInterfaceEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_ProgramInterface.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     PROGRAM_INTERFACE_UNSPECIFIED: _ProgramInterface.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     PROGRAM_INTERFACE_SOCKETS: _ProgramInterface.ValueType  # 1
@@ -304,14 +304,14 @@ PROGRAM_INTERFACE_MAELSTROM: ProgramInterface.ValueType  # 3
 """The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
 this interface. See docs/guides/maelstrom.md.
 """
-global___ProgramInterface = ProgramInterface
+Global___ProgramInterface: _TypeAlias = ProgramInterface  # noqa: Y015
 
 class _ObstacleKind:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _ObstacleKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_ObstacleKind.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _ObstacleKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_ObstacleKind.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     OBSTACLE_KIND_UNSPECIFIED: _ObstacleKind.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     OBSTACLE_KIND_NODE_DOWN: _ObstacleKind.ValueType  # 1
@@ -352,14 +352,14 @@ OBSTACLE_KIND_WAITING: ObstacleKind.ValueType  # 7
 """A neighbor has the rumor but has not delivered it yet. If anti-entropy is enabled, it will repair the gap."""
 OBSTACLE_KIND_IN_FLIGHT: ObstacleKind.ValueType  # 8
 """A packet is carrying the rumor over `link`. If `link` is unset, the rumor has not reached any of the node's neighbors."""
-global___ObstacleKind = ObstacleKind
+Global___ObstacleKind: _TypeAlias = ObstacleKind  # noqa: Y015
 
 class _DeliveryStatus:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _DeliveryStatusEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_DeliveryStatus.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _DeliveryStatusEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_DeliveryStatus.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     DELIVERY_STATUS_UNSPECIFIED: _DeliveryStatus.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     DELIVERY_STATUS_ARRIVED: _DeliveryStatus.ValueType  # 1
@@ -412,14 +412,14 @@ DELIVERY_STATUS_FILE_NOT_FOUND: DeliveryStatus.ValueType  # 10
 """The source does not have the file or the requested part of it."""
 DELIVERY_STATUS_FAILED: DeliveryStatus.ValueType  # 11
 """The download was canceled, or it failed because of a corrupt file or a disk error."""
-global___DeliveryStatus = DeliveryStatus
+Global___DeliveryStatus: _TypeAlias = DeliveryStatus  # noqa: Y015
 
 class _NodeFailureKind:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _NodeFailureKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_NodeFailureKind.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _NodeFailureKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_NodeFailureKind.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     NODE_FAILURE_KIND_UNSPECIFIED: _NodeFailureKind.ValueType  # 0
     """Not used."""
     NODE_FAILURE_KIND_EXIT: _NodeFailureKind.ValueType  # 1
@@ -440,14 +440,14 @@ excludes CrashNodes, RemoveNodes, Shutdown, injected faults, and an exit of Peer
 """
 NODE_FAILURE_KIND_VIOLATION: NodeFailureKind.ValueType  # 2
 """An external node violated the protocol. Violations are omitted if an overloaded machine can explain them."""
-global___NodeFailureKind = NodeFailureKind
+Global___NodeFailureKind: _TypeAlias = NodeFailureKind  # noqa: Y015
 
 class _Outcome:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _OutcomeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_Outcome.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _OutcomeEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Outcome.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     OUTCOME_UNSPECIFIED: _Outcome.ValueType  # 0
     """Default value. Indicates that the field is not set."""
     OUTCOME_PASS: _Outcome.ValueType  # 1
@@ -472,14 +472,14 @@ OUTCOME_INVALID: Outcome.ValueType  # 3
 """The run is inconclusive. A check failed while the machine was overloaded, an assertion examined nothing, or a
 scheduled action was impossible.
 """
-global___Outcome = Outcome
+Global___Outcome: _TypeAlias = Outcome  # noqa: Y015
 
 class _FailureReportFormat:
-    ValueType = typing.NewType("ValueType", builtins.int)
-    V: typing_extensions.TypeAlias = ValueType
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
 
-class _FailureReportFormatEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._EnumTypeWrapper[_FailureReportFormat.ValueType], builtins.type):
-    DESCRIPTOR: google.protobuf.descriptor.EnumDescriptor
+class _FailureReportFormatEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_FailureReportFormat.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
     FAILURE_REPORT_FORMAT_UNSPECIFIED: _FailureReportFormat.ValueType  # 0
     """A summary of about 40 lines.
 
@@ -534,238 +534,253 @@ A message that was never delivered ends in a cross. In a browser, hovering over 
 """
 FAILURE_REPORT_FORMAT_DIGEST_ONLY: FailureReportFormat.ValueType  # 3
 """No text, for a caller that only checks a replay."""
-global___FailureReportFormat = FailureReportFormat
+Global___FailureReportFormat: _TypeAlias = FailureReportFormat  # noqa: Y015
 
-@typing.final
-class Network(google.protobuf.message.Message):
+@_typing.final
+class Network(_message.Message):
     """A summary of a network's configuration and current state."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    ENGINE_FIELD_NUMBER: builtins.int
-    SEED_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    CREATE_TIME_FIELD_NUMBER: builtins.int
-    NODE_COUNT_FIELD_NUMBER: builtins.int
-    UP_NODE_COUNT_FIELD_NUMBER: builtins.int
-    LINK_COUNT_FIELD_NUMBER: builtins.int
-    ACTIVE_FAULT_COUNT_FIELD_NUMBER: builtins.int
-    SCHEDULED_ACTION_COUNT_FIELD_NUMBER: builtins.int
-    SPEED_FIELD_NUMBER: builtins.int
-    FAILURE_FIELD_NUMBER: builtins.int
-    STRATEGY_FIELD_NUMBER: builtins.int
-    CLUSTER_FIELD_NUMBER: builtins.int
-    COURSE_FIELD_NUMBER: builtins.int
-    JOIN_FIELD_NUMBER: builtins.int
-    MEMBERSHIP_FIELD_NUMBER: builtins.int
-    ENCRYPTED_FIELD_NUMBER: builtins.int
-    RADIO_RANGE_FIELD_NUMBER: builtins.int
-    TOPOLOGY_FIELD_NUMBER: builtins.int
-    END_TIME_FIELD_NUMBER: builtins.int
-    RECORDING_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    ENGINE_FIELD_NUMBER: _builtins.int
+    SEED_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    CREATE_TIME_FIELD_NUMBER: _builtins.int
+    NODE_COUNT_FIELD_NUMBER: _builtins.int
+    UP_NODE_COUNT_FIELD_NUMBER: _builtins.int
+    LINK_COUNT_FIELD_NUMBER: _builtins.int
+    ACTIVE_FAULT_COUNT_FIELD_NUMBER: _builtins.int
+    SCHEDULED_ACTION_COUNT_FIELD_NUMBER: _builtins.int
+    SPEED_FIELD_NUMBER: _builtins.int
+    FAILURE_FIELD_NUMBER: _builtins.int
+    STRATEGY_FIELD_NUMBER: _builtins.int
+    CLUSTER_FIELD_NUMBER: _builtins.int
+    COURSE_FIELD_NUMBER: _builtins.int
+    JOIN_FIELD_NUMBER: _builtins.int
+    MEMBERSHIP_FIELD_NUMBER: _builtins.int
+    ENCRYPTED_FIELD_NUMBER: _builtins.int
+    RADIO_RANGE_FIELD_NUMBER: _builtins.int
+    TOPOLOGY_FIELD_NUMBER: _builtins.int
+    END_TIME_FIELD_NUMBER: _builtins.int
+    RECORDING_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the network, which is unique on its server."""
-    engine: global___NetworkEngine.ValueType
+    engine: Global___NetworkEngine.ValueType
     """The engine that runs the network's nodes."""
-    seed: builtins.int
+    seed: _builtins.int
     """The seed for all random choices in the network."""
-    node_count: builtins.int
+    node_count: _builtins.int
     """The number of nodes, including nodes that are paused or down but excluding removed nodes."""
-    up_node_count: builtins.int
+    up_node_count: _builtins.int
     """The number of nodes that are running."""
-    link_count: builtins.int
+    link_count: _builtins.int
     """The number of links in the network."""
-    active_fault_count: builtins.int
+    active_fault_count: _builtins.int
     """The number of faults that are currently active."""
-    scheduled_action_count: builtins.int
+    scheduled_action_count: _builtins.int
     """The number of timeline actions that have not run yet."""
-    speed: builtins.float
+    speed: _builtins.float
     """The rate of network time as a multiple of real time. A value of 0 means that virtual time advances as fast as
     possible, but only while a call is waiting. Always 1 on engines that run in real time.
     """
-    failure: builtins.str
+    failure: _builtins.str
     """The error message of the first scheduled action that failed. Empty if no action has failed."""
-    strategy: builtins.str
+    strategy: _builtins.str
     """The default dissemination strategy of the network's nodes: `tree`, `mongering`, `simple`, or the path of a custom
     strategy.
     """
-    cluster: builtins.str
+    cluster: _builtins.str
     """The name of the cluster that all nodes belong to. Empty if the network was created without cluster options."""
-    course: builtins.bool
+    course: _builtins.bool
     """Whether the nodes are in the course mode, because the network selects that mode or uses a feature that implies it."""
-    membership: builtins.bool
+    membership: _builtins.bool
     """True if the nodes keep member lists and detect failures."""
-    encrypted: builtins.bool
+    encrypted: _builtins.bool
     """True if the nodes encrypt their datagrams with a cluster key."""
-    radio_range: builtins.float
+    radio_range: _builtins.float
     """The distance up to which placed nodes are linked. Unset if the network was created without `radio_range`."""
-    topology: builtins.str
+    topology: _builtins.str
     """The generator of the initial links, for example `ring` or `regular:4`. Empty if the links were not generated."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The current network time, measured from the creation of the network."""
 
-    @property
-    def create_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def create_time(self) -> _timestamp_pb2.Timestamp:
         """The wall-clock time at which the network was created."""
 
-    @property
-    def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def join(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the seed nodes, if the network is a self-organizing cluster."""
 
-    @property
-    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def end_time(self) -> _duration_pb2.Duration:
         """The network time at which the run ends. Set only by `CreateNetworkRequest.stop_at_end` and `recording`."""
 
-    @property
-    def recording(self) -> global___Recording:
+    @_builtins.property
+    def recording(self) -> Global___Recording:
         """The run that this network repeats. Unset if the network was created without `recording`."""
 
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        engine: global___NetworkEngine.ValueType = ...,
-        seed: builtins.int = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        create_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        node_count: builtins.int = ...,
-        up_node_count: builtins.int = ...,
-        link_count: builtins.int = ...,
-        active_fault_count: builtins.int = ...,
-        scheduled_action_count: builtins.int = ...,
-        speed: builtins.float = ...,
-        failure: builtins.str = ...,
-        strategy: builtins.str = ...,
-        cluster: builtins.str = ...,
-        course: builtins.bool = ...,
-        join: collections.abc.Iterable[builtins.str] | None = ...,
-        membership: builtins.bool = ...,
-        encrypted: builtins.bool = ...,
-        radio_range: builtins.float | None = ...,
-        topology: builtins.str = ...,
-        end_time: google.protobuf.duration_pb2.Duration | None = ...,
-        recording: global___Recording | None = ...,
+        name: _builtins.str = ...,
+        engine: Global___NetworkEngine.ValueType = ...,
+        seed: _builtins.int = ...,
+        time: _duration_pb2.Duration | None = ...,
+        create_time: _timestamp_pb2.Timestamp | None = ...,
+        node_count: _builtins.int = ...,
+        up_node_count: _builtins.int = ...,
+        link_count: _builtins.int = ...,
+        active_fault_count: _builtins.int = ...,
+        scheduled_action_count: _builtins.int = ...,
+        speed: _builtins.float = ...,
+        failure: _builtins.str = ...,
+        strategy: _builtins.str = ...,
+        cluster: _builtins.str = ...,
+        course: _builtins.bool = ...,
+        join: _abc.Iterable[_builtins.str] | None = ...,
+        membership: _builtins.bool = ...,
+        encrypted: _builtins.bool = ...,
+        radio_range: _builtins.float | None = ...,
+        topology: _builtins.str = ...,
+        end_time: _duration_pb2.Duration | None = ...,
+        recording: Global___Recording | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "radio_range", b"radio_range", "recording", b"recording", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_radio_range", b"_radio_range"]) -> typing.Literal["radio_range"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "radio_range", b"radio_range", "recording", b"recording", "time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__radio_range: _TypeAlias = _typing.Literal["radio_range"]  # noqa: Y015
+    _WhichOneofArgType__radio_range: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__radio_range) -> _WhichOneofReturnType__radio_range | None: ...
 
-global___Network = Network
+Global___Network: _TypeAlias = Network  # noqa: Y015
 
-@typing.final
-class NetworkNode(google.protobuf.message.Message):
+@_typing.final
+class NetworkNode(_message.Message):
     """A node in a network."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    STATE_FIELD_NUMBER: builtins.int
-    GOSSIP_ADDRESS_FIELD_NUMBER: builtins.int
-    UI_ADDRESS_FIELD_NUMBER: builtins.int
-    LINK_COUNT_FIELD_NUMBER: builtins.int
-    FAILURE_FIELD_NUMBER: builtins.int
-    POSITION_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    GOSSIP_ADDRESS_FIELD_NUMBER: _builtins.int
+    UI_ADDRESS_FIELD_NUMBER: _builtins.int
+    LINK_COUNT_FIELD_NUMBER: _builtins.int
+    FAILURE_FIELD_NUMBER: _builtins.int
+    POSITION_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the node. Send this name in the `peerster-node` metadata to call the node's NodeService."""
-    state: global___NodeState.ValueType
+    state: Global___NodeState.ValueType
     """The current lifecycle state of the node."""
-    gossip_address: builtins.str
+    gossip_address: _builtins.str
     """The address on which the node gossips: `ip:port`, or `virtual:N` for an emulated node."""
-    ui_address: builtins.str
+    ui_address: _builtins.str
     """The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort."""
-    link_count: builtins.int
+    link_count: _builtins.int
     """The number of links that connect the node to other nodes."""
-    failure: builtins.str
+    failure: _builtins.str
     """The reason why the node is down, with its last output, if its program exited by itself or could not restart. Empty
     otherwise, for example after CrashNodes, Shutdown or an injected disk fault.
     """
-    @property
-    def position(self) -> global___Position:
+    @_builtins.property
+    def position(self) -> Global___Position:
         """The current position of the node. Unset until MoveNode has placed the node, and after the node has been removed."""
 
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        state: global___NodeState.ValueType = ...,
-        gossip_address: builtins.str = ...,
-        ui_address: builtins.str = ...,
-        link_count: builtins.int = ...,
-        failure: builtins.str = ...,
-        position: global___Position | None = ...,
+        name: _builtins.str = ...,
+        state: Global___NodeState.ValueType = ...,
+        gossip_address: _builtins.str = ...,
+        ui_address: _builtins.str = ...,
+        link_count: _builtins.int = ...,
+        failure: _builtins.str = ...,
+        position: Global___Position | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["position", b"position"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["failure", b"failure", "gossip_address", b"gossip_address", "link_count", b"link_count", "name", b"name", "position", b"position", "state", b"state", "ui_address", b"ui_address"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["position", b"position"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["failure", b"failure", "gossip_address", b"gossip_address", "link_count", b"link_count", "name", b"name", "position", b"position", "state", b"state", "ui_address", b"ui_address"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkNode = NetworkNode
+Global___NetworkNode: _TypeAlias = NetworkNode  # noqa: Y015
 
-@typing.final
-class Position(google.protobuf.message.Message):
+@_typing.final
+class Position(_message.Message):
     """A point in the plane, in the unit of the network's radio range."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    X_FIELD_NUMBER: builtins.int
-    Y_FIELD_NUMBER: builtins.int
-    x: builtins.float
+    X_FIELD_NUMBER: _builtins.int
+    Y_FIELD_NUMBER: _builtins.int
+    x: _builtins.float
     """The first coordinate."""
-    y: builtins.float
+    y: _builtins.float
     """The second coordinate."""
     def __init__(
         self,
         *,
-        x: builtins.float = ...,
-        y: builtins.float = ...,
+        x: _builtins.float = ...,
+        y: _builtins.float = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["x", b"x", "y", b"y"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["x", b"x", "y", b"y"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Position = Position
+Global___Position: _TypeAlias = Position  # noqa: Y015
 
-@typing.final
-class NetworkLink(google.protobuf.message.Message):
+@_typing.final
+class NetworkLink(_message.Message):
     """An undirected link between two nodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    A_FIELD_NUMBER: builtins.int
-    B_FIELD_NUMBER: builtins.int
-    a: builtins.str
+    A_FIELD_NUMBER: _builtins.int
+    B_FIELD_NUMBER: _builtins.int
+    a: _builtins.str
     """The name of the node at one end of the link."""
-    b: builtins.str
+    b: _builtins.str
     """The name of the node at the other end of the link."""
     def __init__(
         self,
         *,
-        a: builtins.str = ...,
-        b: builtins.str = ...,
+        a: _builtins.str = ...,
+        b: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["a", b"a", "b", b"b"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["a", b"a", "b", b"b"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkLink = NetworkLink
+Global___NetworkLink: _TypeAlias = NetworkLink  # noqa: Y015
 
-@typing.final
-class NodeSelection(google.protobuf.message.Message):
+@_typing.final
+class NodeSelection(_message.Message):
     """A set of nodes in a network. Either `names` or `all` must be set.
 
     If nodes are selected with `all`, a range or a pattern, a command skips the nodes to which it does not apply. For
     example, PauseNodes skips nodes that are down. The node actions of a timeline accept no ranges and skip no nodes.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAMES_FIELD_NUMBER: builtins.int
-    ALL_FIELD_NUMBER: builtins.int
-    COUNT_FIELD_NUMBER: builtins.int
-    all: builtins.bool
+    NAMES_FIELD_NUMBER: _builtins.int
+    ALL_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    all: _builtins.bool
     """If true, selects every node that has not been removed. Cannot be combined with `names`."""
-    count: builtins.int
+    count: _builtins.int
     """Optional. The number of nodes to choose at random from the selection, using the network's seed. If 0, the entire
     selection is used. Not allowed for node actions in a timeline.
     """
-    @property
-    def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Node names, ranges or glob patterns. The range `n3..n7` selects n3, n7 and all nodes that were added between them.
         In a pattern, `*` matches any sequence of characters and `?` matches one character. The limit is 100 ranges and
         patterns of up to 1 KiB each.
@@ -774,42 +789,46 @@ class NodeSelection(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        names: collections.abc.Iterable[builtins.str] | None = ...,
-        all: builtins.bool = ...,
-        count: builtins.int = ...,
+        names: _abc.Iterable[_builtins.str] | None = ...,
+        all: _builtins.bool = ...,
+        count: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["all", b"all", "count", b"count", "names", b"names"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["all", b"all", "count", b"count", "names", b"names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NodeSelection = NodeSelection
+Global___NodeSelection: _TypeAlias = NodeSelection  # noqa: Y015
 
-@typing.final
-class LinkSelection(google.protobuf.message.Message):
+@_typing.final
+class LinkSelection(_message.Message):
     """A set of directed links. If no field is set, all links are selected."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SENDERS_FIELD_NUMBER: builtins.int
-    RECEIVERS_FIELD_NUMBER: builtins.int
-    ONE_WAY_FIELD_NUMBER: builtins.int
-    GROUPS_FIELD_NUMBER: builtins.int
-    one_way: builtins.bool
+    SENDERS_FIELD_NUMBER: _builtins.int
+    RECEIVERS_FIELD_NUMBER: _builtins.int
+    ONE_WAY_FIELD_NUMBER: _builtins.int
+    GROUPS_FIELD_NUMBER: _builtins.int
+    one_way: _builtins.bool
     """Optional. If true, selects only the direction from `senders` to `receivers`, or from earlier groups to later
     groups. If false, both directions are selected.
     """
-    @property
-    def senders(self) -> global___NodeSelection:
+    @_builtins.property
+    def senders(self) -> Global___NodeSelection:
         """Optional. Selects the traffic that these nodes send. If `receivers` is also set, only the traffic between the two
         sets is selected. The reverse direction is included unless `one_way` is true.
         """
 
-    @property
-    def receivers(self) -> global___NodeSelection:
+    @_builtins.property
+    def receivers(self) -> Global___NodeSelection:
         """Optional. Selects the traffic that these nodes receive. If `senders` is also set, only the traffic between the two
         sets is selected. The reverse direction is included unless `one_way` is true.
         """
 
-    @property
-    def groups(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeSelection]:
+    @_builtins.property
+    def groups(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeSelection]:
         """Optional. Selects the links between different groups of nodes, for example to create a partition. A node belongs to
         the group that names it, or else to the first group with a matching pattern. The pattern "*" selects the nodes that
         remain, in any position. Nodes outside all groups are unaffected. Cannot be combined with `senders` or
@@ -819,310 +838,349 @@ class LinkSelection(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        senders: global___NodeSelection | None = ...,
-        receivers: global___NodeSelection | None = ...,
-        one_way: builtins.bool = ...,
-        groups: collections.abc.Iterable[global___NodeSelection] | None = ...,
+        senders: Global___NodeSelection | None = ...,
+        receivers: Global___NodeSelection | None = ...,
+        one_way: _builtins.bool = ...,
+        groups: _abc.Iterable[Global___NodeSelection] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["receivers", b"receivers", "senders", b"senders"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["groups", b"groups", "one_way", b"one_way", "receivers", b"receivers", "senders", b"senders"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["receivers", b"receivers", "senders", b"senders"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["groups", b"groups", "one_way", b"one_way", "receivers", b"receivers", "senders", b"senders"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LinkSelection = LinkSelection
+Global___LinkSelection: _TypeAlias = LinkSelection  # noqa: Y015
 
-@typing.final
-class DelayFault(google.protobuf.message.Message):
+@_typing.final
+class DelayFault(_message.Message):
     """A fault that adds latency to datagrams."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    CONSTANT_FIELD_NUMBER: builtins.int
-    UNIFORM_FIELD_NUMBER: builtins.int
-    NORMAL_FIELD_NUMBER: builtins.int
-    EXPONENTIAL_FIELD_NUMBER: builtins.int
-    @property
-    def constant(self) -> google.protobuf.duration_pb2.Duration:
+    CONSTANT_FIELD_NUMBER: _builtins.int
+    UNIFORM_FIELD_NUMBER: _builtins.int
+    NORMAL_FIELD_NUMBER: _builtins.int
+    EXPONENTIAL_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def constant(self) -> _duration_pb2.Duration:
         """The same fixed delay for every datagram."""
 
-    @property
-    def uniform(self) -> global___UniformDelay:
+    @_builtins.property
+    def uniform(self) -> Global___UniformDelay:
         """A delay that is uniformly distributed between a minimum and a maximum."""
 
-    @property
-    def normal(self) -> global___NormalDelay:
+    @_builtins.property
+    def normal(self) -> Global___NormalDelay:
         """A delay that is normally distributed around a mean."""
 
-    @property
-    def exponential(self) -> global___ExponentialDelay:
+    @_builtins.property
+    def exponential(self) -> Global___ExponentialDelay:
         """A minimum delay plus an exponentially distributed additional delay."""
 
     def __init__(
         self,
         *,
-        constant: google.protobuf.duration_pb2.Duration | None = ...,
-        uniform: global___UniformDelay | None = ...,
-        normal: global___NormalDelay | None = ...,
-        exponential: global___ExponentialDelay | None = ...,
+        constant: _duration_pb2.Duration | None = ...,
+        uniform: Global___UniformDelay | None = ...,
+        normal: Global___NormalDelay | None = ...,
+        exponential: Global___ExponentialDelay | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["constant", b"constant", "distribution", b"distribution", "exponential", b"exponential", "normal", b"normal", "uniform", b"uniform"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["constant", b"constant", "distribution", b"distribution", "exponential", b"exponential", "normal", b"normal", "uniform", b"uniform"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["distribution", b"distribution"]) -> typing.Literal["constant", "uniform", "normal", "exponential"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["constant", b"constant", "distribution", b"distribution", "exponential", b"exponential", "normal", b"normal", "uniform", b"uniform"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["constant", b"constant", "distribution", b"distribution", "exponential", b"exponential", "normal", b"normal", "uniform", b"uniform"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_distribution: _TypeAlias = _typing.Literal["constant", "uniform", "normal", "exponential"]  # noqa: Y015
+    _WhichOneofArgType_distribution: _TypeAlias = _typing.Literal["distribution", b"distribution"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_distribution) -> _WhichOneofReturnType_distribution | None: ...
 
-global___DelayFault = DelayFault
+Global___DelayFault: _TypeAlias = DelayFault  # noqa: Y015
 
-@typing.final
-class UniformDelay(google.protobuf.message.Message):
+@_typing.final
+class UniformDelay(_message.Message):
     """A uniform distribution of delays."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MIN_FIELD_NUMBER: builtins.int
-    MAX_FIELD_NUMBER: builtins.int
-    @property
-    def min(self) -> google.protobuf.duration_pb2.Duration:
+    MIN_FIELD_NUMBER: _builtins.int
+    MAX_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def min(self) -> _duration_pb2.Duration:
         """Required. The minimum delay."""
 
-    @property
-    def max(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def max(self) -> _duration_pb2.Duration:
         """Required. The maximum delay."""
 
     def __init__(
         self,
         *,
-        min: google.protobuf.duration_pb2.Duration | None = ...,
-        max: google.protobuf.duration_pb2.Duration | None = ...,
+        min: _duration_pb2.Duration | None = ...,
+        max: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["max", b"max", "min", b"min"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["max", b"max", "min", b"min"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["max", b"max", "min", b"min"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["max", b"max", "min", b"min"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___UniformDelay = UniformDelay
+Global___UniformDelay: _TypeAlias = UniformDelay  # noqa: Y015
 
-@typing.final
-class NormalDelay(google.protobuf.message.Message):
+@_typing.final
+class NormalDelay(_message.Message):
     """A normal distribution of delays. Negative samples are clamped to 0."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MEAN_FIELD_NUMBER: builtins.int
-    JITTER_FIELD_NUMBER: builtins.int
-    @property
-    def mean(self) -> google.protobuf.duration_pb2.Duration:
+    MEAN_FIELD_NUMBER: _builtins.int
+    JITTER_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def mean(self) -> _duration_pb2.Duration:
         """Required. The mean delay."""
 
-    @property
-    def jitter(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def jitter(self) -> _duration_pb2.Duration:
         """Required. The standard deviation of the delay."""
 
     def __init__(
         self,
         *,
-        mean: google.protobuf.duration_pb2.Duration | None = ...,
-        jitter: google.protobuf.duration_pb2.Duration | None = ...,
+        mean: _duration_pb2.Duration | None = ...,
+        jitter: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["jitter", b"jitter", "mean", b"mean"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["jitter", b"jitter", "mean", b"mean"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["jitter", b"jitter", "mean", b"mean"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["jitter", b"jitter", "mean", b"mean"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NormalDelay = NormalDelay
+Global___NormalDelay: _TypeAlias = NormalDelay  # noqa: Y015
 
-@typing.final
-class ExponentialDelay(google.protobuf.message.Message):
+@_typing.final
+class ExponentialDelay(_message.Message):
     """A shifted exponential distribution of delays."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    MIN_FIELD_NUMBER: builtins.int
-    SCALE_FIELD_NUMBER: builtins.int
-    @property
-    def min(self) -> google.protobuf.duration_pb2.Duration:
+    MIN_FIELD_NUMBER: _builtins.int
+    SCALE_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def min(self) -> _duration_pb2.Duration:
         """Required. The minimum delay, which applies to every datagram."""
 
-    @property
-    def scale(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def scale(self) -> _duration_pb2.Duration:
         """Required. The mean of the exponentially distributed delay that is added to `min`."""
 
     def __init__(
         self,
         *,
-        min: google.protobuf.duration_pb2.Duration | None = ...,
-        scale: google.protobuf.duration_pb2.Duration | None = ...,
+        min: _duration_pb2.Duration | None = ...,
+        scale: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["min", b"min", "scale", b"scale"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["min", b"min", "scale", b"scale"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["min", b"min", "scale", b"scale"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["min", b"min", "scale", b"scale"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ExponentialDelay = ExponentialDelay
+Global___ExponentialDelay: _TypeAlias = ExponentialDelay  # noqa: Y015
 
-@typing.final
-class BurstLossFault(google.protobuf.message.Message):
+@_typing.final
+class BurstLossFault(_message.Message):
     """A fault that drops datagrams in bursts, using the Gilbert-Elliott model. Each directed link is in either a good or a
     bad state, and the state can change with every datagram.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    GOOD_TO_BAD_FIELD_NUMBER: builtins.int
-    BAD_TO_GOOD_FIELD_NUMBER: builtins.int
-    LOSS_WHEN_GOOD_FIELD_NUMBER: builtins.int
-    LOSS_WHEN_BAD_FIELD_NUMBER: builtins.int
-    good_to_bad: builtins.float
+    GOOD_TO_BAD_FIELD_NUMBER: _builtins.int
+    BAD_TO_GOOD_FIELD_NUMBER: _builtins.int
+    LOSS_WHEN_GOOD_FIELD_NUMBER: _builtins.int
+    LOSS_WHEN_BAD_FIELD_NUMBER: _builtins.int
+    good_to_bad: _builtins.float
     """Required. The probability per datagram that a link changes from the good state to the bad state, from 0 to 1."""
-    bad_to_good: builtins.float
+    bad_to_good: _builtins.float
     """Required. The probability per datagram that a link changes from the bad state to the good state, from 0 to 1."""
-    loss_when_good: builtins.float
+    loss_when_good: _builtins.float
     """Optional. The probability that a datagram is lost in the good state, from 0 to 1. The default is 0."""
-    loss_when_bad: builtins.float
+    loss_when_bad: _builtins.float
     """Optional. The probability that a datagram is lost in the bad state, from 0 to 1. The default is 1."""
     def __init__(
         self,
         *,
-        good_to_bad: builtins.float | None = ...,
-        bad_to_good: builtins.float | None = ...,
-        loss_when_good: builtins.float = ...,
-        loss_when_bad: builtins.float | None = ...,
+        good_to_bad: _builtins.float | None = ...,
+        bad_to_good: _builtins.float | None = ...,
+        loss_when_good: _builtins.float = ...,
+        loss_when_bad: _builtins.float | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_bad_to_good", b"_bad_to_good", "_good_to_bad", b"_good_to_bad", "_loss_when_bad", b"_loss_when_bad", "bad_to_good", b"bad_to_good", "good_to_bad", b"good_to_bad", "loss_when_bad", b"loss_when_bad"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_bad_to_good", b"_bad_to_good", "_good_to_bad", b"_good_to_bad", "_loss_when_bad", b"_loss_when_bad", "bad_to_good", b"bad_to_good", "good_to_bad", b"good_to_bad", "loss_when_bad", b"loss_when_bad", "loss_when_good", b"loss_when_good"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_bad_to_good", b"_bad_to_good"]) -> typing.Literal["bad_to_good"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_good_to_bad", b"_good_to_bad"]) -> typing.Literal["good_to_bad"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_loss_when_bad", b"_loss_when_bad"]) -> typing.Literal["loss_when_bad"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_bad_to_good", b"_bad_to_good", "_good_to_bad", b"_good_to_bad", "_loss_when_bad", b"_loss_when_bad", "bad_to_good", b"bad_to_good", "good_to_bad", b"good_to_bad", "loss_when_bad", b"loss_when_bad"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_bad_to_good", b"_bad_to_good", "_good_to_bad", b"_good_to_bad", "_loss_when_bad", b"_loss_when_bad", "bad_to_good", b"bad_to_good", "good_to_bad", b"good_to_bad", "loss_when_bad", b"loss_when_bad", "loss_when_good", b"loss_when_good"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__bad_to_good: _TypeAlias = _typing.Literal["bad_to_good"]  # noqa: Y015
+    _WhichOneofArgType__bad_to_good: _TypeAlias = _typing.Literal["_bad_to_good", b"_bad_to_good"]  # noqa: Y015
+    _WhichOneofReturnType__good_to_bad: _TypeAlias = _typing.Literal["good_to_bad"]  # noqa: Y015
+    _WhichOneofArgType__good_to_bad: _TypeAlias = _typing.Literal["_good_to_bad", b"_good_to_bad"]  # noqa: Y015
+    _WhichOneofReturnType__loss_when_bad: _TypeAlias = _typing.Literal["loss_when_bad"]  # noqa: Y015
+    _WhichOneofArgType__loss_when_bad: _TypeAlias = _typing.Literal["_loss_when_bad", b"_loss_when_bad"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__bad_to_good) -> _WhichOneofReturnType__bad_to_good | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__good_to_bad) -> _WhichOneofReturnType__good_to_bad | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__loss_when_bad) -> _WhichOneofReturnType__loss_when_bad | None: ...
 
-global___BurstLossFault = BurstLossFault
+Global___BurstLossFault: _TypeAlias = BurstLossFault  # noqa: Y015
 
-@typing.final
-class BandwidthFault(google.protobuf.message.Message):
+@_typing.final
+class BandwidthFault(_message.Message):
     """A fault that limits the bandwidth of each directed link. Excess datagrams are queued, and are dropped if the queue is
     full.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    BYTES_PER_SECOND_FIELD_NUMBER: builtins.int
-    QUEUE_BYTES_FIELD_NUMBER: builtins.int
-    bytes_per_second: builtins.int
+    BYTES_PER_SECOND_FIELD_NUMBER: _builtins.int
+    QUEUE_BYTES_FIELD_NUMBER: _builtins.int
+    bytes_per_second: _builtins.int
     """Required. The bandwidth limit, in bytes of UDP payload per second."""
-    queue_bytes: builtins.int
+    queue_bytes: _builtins.int
     """Optional. The capacity of the queue, in bytes. The default is 65,536 (64 KiB)."""
     def __init__(
         self,
         *,
-        bytes_per_second: builtins.int | None = ...,
-        queue_bytes: builtins.int | None = ...,
+        bytes_per_second: _builtins.int | None = ...,
+        queue_bytes: _builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_bytes_per_second", b"_bytes_per_second", "_queue_bytes", b"_queue_bytes", "bytes_per_second", b"bytes_per_second", "queue_bytes", b"queue_bytes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_bytes_per_second", b"_bytes_per_second", "_queue_bytes", b"_queue_bytes", "bytes_per_second", b"bytes_per_second", "queue_bytes", b"queue_bytes"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_bytes_per_second", b"_bytes_per_second"]) -> typing.Literal["bytes_per_second"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_queue_bytes", b"_queue_bytes"]) -> typing.Literal["queue_bytes"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_bytes_per_second", b"_bytes_per_second", "_queue_bytes", b"_queue_bytes", "bytes_per_second", b"bytes_per_second", "queue_bytes", b"queue_bytes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_bytes_per_second", b"_bytes_per_second", "_queue_bytes", b"_queue_bytes", "bytes_per_second", b"bytes_per_second", "queue_bytes", b"queue_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__bytes_per_second: _TypeAlias = _typing.Literal["bytes_per_second"]  # noqa: Y015
+    _WhichOneofArgType__bytes_per_second: _TypeAlias = _typing.Literal["_bytes_per_second", b"_bytes_per_second"]  # noqa: Y015
+    _WhichOneofReturnType__queue_bytes: _TypeAlias = _typing.Literal["queue_bytes"]  # noqa: Y015
+    _WhichOneofArgType__queue_bytes: _TypeAlias = _typing.Literal["_queue_bytes", b"_queue_bytes"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__bytes_per_second) -> _WhichOneofReturnType__bytes_per_second | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__queue_bytes) -> _WhichOneofReturnType__queue_bytes | None: ...
 
-global___BandwidthFault = BandwidthFault
+Global___BandwidthFault: _TypeAlias = BandwidthFault  # noqa: Y015
 
-@typing.final
-class LinkFailureFault(google.protobuf.message.Message):
+@_typing.final
+class LinkFailureFault(_message.Message):
     """A fault that drops every datagram on the selected links."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LinkFailureFault = LinkFailureFault
+Global___LinkFailureFault: _TypeAlias = LinkFailureFault  # noqa: Y015
 
-@typing.final
-class SlowFault(google.protobuf.message.Message):
+@_typing.final
+class SlowFault(_message.Message):
     """A fault that simulates a slow or overloaded node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DELAY_FIELD_NUMBER: builtins.int
-    PACKETS_PER_SECOND_FIELD_NUMBER: builtins.int
-    QUEUE_PACKETS_FIELD_NUMBER: builtins.int
-    packets_per_second: builtins.int
+    DELAY_FIELD_NUMBER: _builtins.int
+    PACKETS_PER_SECOND_FIELD_NUMBER: _builtins.int
+    QUEUE_PACKETS_FIELD_NUMBER: _builtins.int
+    packets_per_second: _builtins.int
     """Optional. The maximum number of incoming datagrams that the node processes per second. If 0, the rate is unlimited."""
-    queue_packets: builtins.int
+    queue_packets: _builtins.int
     """Optional. The maximum number of incoming datagrams that can wait to be processed. The default is 1,000."""
-    @property
-    def delay(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def delay(self) -> _duration_pb2.Duration:
         """Optional. The delay that is added to every datagram that the node sends or receives. The default is 0."""
 
     def __init__(
         self,
         *,
-        delay: google.protobuf.duration_pb2.Duration | None = ...,
-        packets_per_second: builtins.int = ...,
-        queue_packets: builtins.int | None = ...,
+        delay: _duration_pb2.Duration | None = ...,
+        packets_per_second: _builtins.int = ...,
+        queue_packets: _builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_queue_packets", b"_queue_packets", "delay", b"delay", "queue_packets", b"queue_packets"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_queue_packets", b"_queue_packets", "delay", b"delay", "packets_per_second", b"packets_per_second", "queue_packets", b"queue_packets"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_queue_packets", b"_queue_packets"]) -> typing.Literal["queue_packets"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_queue_packets", b"_queue_packets", "delay", b"delay", "queue_packets", b"queue_packets"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_queue_packets", b"_queue_packets", "delay", b"delay", "packets_per_second", b"packets_per_second", "queue_packets", b"queue_packets"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__queue_packets: _TypeAlias = _typing.Literal["queue_packets"]  # noqa: Y015
+    _WhichOneofArgType__queue_packets: _TypeAlias = _typing.Literal["_queue_packets", b"_queue_packets"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__queue_packets) -> _WhichOneofReturnType__queue_packets | None: ...
 
-global___SlowFault = SlowFault
+Global___SlowFault: _TypeAlias = SlowFault  # noqa: Y015
 
-@typing.final
-class Fault(google.protobuf.message.Message):
+@_typing.final
+class Fault(_message.Message):
     """A network problem that is injected into links or nodes. Network files support the same fault types and defaults (see
     docs/reference/network-file.md).
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ID_FIELD_NUMBER: builtins.int
-    SELECTION_FIELD_NUMBER: builtins.int
-    LOSS_FIELD_NUMBER: builtins.int
-    BURST_LOSS_FIELD_NUMBER: builtins.int
-    DELAY_FIELD_NUMBER: builtins.int
-    DUPLICATION_FIELD_NUMBER: builtins.int
-    CORRUPTION_FIELD_NUMBER: builtins.int
-    BANDWIDTH_FIELD_NUMBER: builtins.int
-    LINK_FAILURE_FIELD_NUMBER: builtins.int
-    SLOW_FIELD_NUMBER: builtins.int
-    MTU_FIELD_NUMBER: builtins.int
-    DURATION_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    id: builtins.str
+    ID_FIELD_NUMBER: _builtins.int
+    SELECTION_FIELD_NUMBER: _builtins.int
+    LOSS_FIELD_NUMBER: _builtins.int
+    BURST_LOSS_FIELD_NUMBER: _builtins.int
+    DELAY_FIELD_NUMBER: _builtins.int
+    DUPLICATION_FIELD_NUMBER: _builtins.int
+    CORRUPTION_FIELD_NUMBER: _builtins.int
+    BANDWIDTH_FIELD_NUMBER: _builtins.int
+    LINK_FAILURE_FIELD_NUMBER: _builtins.int
+    SLOW_FIELD_NUMBER: _builtins.int
+    MTU_FIELD_NUMBER: _builtins.int
+    DURATION_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
     """Optional. The ID of the fault, which must be unique among the active faults. If empty, the server assigns an ID."""
-    loss: builtins.float
+    loss: _builtins.float
     """Drops each datagram independently with this probability, from 0 to 1."""
-    duplication: builtins.float
+    duplication: _builtins.float
     """Delivers each datagram twice with this probability, from 0 to 1."""
-    corruption: builtins.float
+    corruption: _builtins.float
     """Flips one bit in each datagram with this probability, from 0 to 1."""
-    mtu: builtins.int
+    mtu: _builtins.int
     """Drops each datagram that exceeds this many bytes, including 28 bytes of IP and UDP headers, like a path that drops
     IP fragments. The minimum is 68.
     """
-    description: builtins.str
+    description: _builtins.str
     """Output only. A human-readable summary of the fault, for example "loss of 20% on all links"."""
-    @property
-    def selection(self) -> global___LinkSelection:
+    @_builtins.property
+    def selection(self) -> Global___LinkSelection:
         """Optional. The directed links that the fault affects. If unset, the fault affects all links. For a `slow` fault,
         specify the slow nodes in `senders`.
         """
 
-    @property
-    def burst_loss(self) -> global___BurstLossFault:
+    @_builtins.property
+    def burst_loss(self) -> Global___BurstLossFault:
         """Drops datagrams in bursts."""
 
-    @property
-    def delay(self) -> global___DelayFault:
+    @_builtins.property
+    def delay(self) -> Global___DelayFault:
         """Adds latency to each datagram."""
 
-    @property
-    def bandwidth(self) -> global___BandwidthFault:
+    @_builtins.property
+    def bandwidth(self) -> Global___BandwidthFault:
         """Limits the bandwidth of each selected link."""
 
-    @property
-    def link_failure(self) -> global___LinkFailureFault:
+    @_builtins.property
+    def link_failure(self) -> Global___LinkFailureFault:
         """Drops all datagrams. Combine this fault with `selection.groups` to partition the network."""
 
-    @property
-    def slow(self) -> global___SlowFault:
+    @_builtins.property
+    def slow(self) -> Global___SlowFault:
         """Slows down packet processing on the selected nodes."""
 
-    @property
-    def duration(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration:
         """Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
         explicitly. In responses, this field contains the remaining time, except for the faults of a timeline.
         """
@@ -1130,91 +1188,98 @@ class Fault(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        id: builtins.str = ...,
-        selection: global___LinkSelection | None = ...,
-        loss: builtins.float = ...,
-        burst_loss: global___BurstLossFault | None = ...,
-        delay: global___DelayFault | None = ...,
-        duplication: builtins.float = ...,
-        corruption: builtins.float = ...,
-        bandwidth: global___BandwidthFault | None = ...,
-        link_failure: global___LinkFailureFault | None = ...,
-        slow: global___SlowFault | None = ...,
-        mtu: builtins.int = ...,
-        duration: google.protobuf.duration_pb2.Duration | None = ...,
-        description: builtins.str = ...,
+        id: _builtins.str = ...,
+        selection: Global___LinkSelection | None = ...,
+        loss: _builtins.float = ...,
+        burst_loss: Global___BurstLossFault | None = ...,
+        delay: Global___DelayFault | None = ...,
+        duplication: _builtins.float = ...,
+        corruption: _builtins.float = ...,
+        bandwidth: Global___BandwidthFault | None = ...,
+        link_failure: Global___LinkFailureFault | None = ...,
+        slow: Global___SlowFault | None = ...,
+        mtu: _builtins.int = ...,
+        duration: _duration_pb2.Duration | None = ...,
+        description: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "mtu", b"mtu", "selection", b"selection", "slow", b"slow"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "description", b"description", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "mtu", b"mtu", "selection", b"selection", "slow", b"slow"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["kind", b"kind"]) -> typing.Literal["loss", "burst_loss", "delay", "duplication", "corruption", "bandwidth", "link_failure", "slow", "mtu"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "mtu", b"mtu", "selection", b"selection", "slow", b"slow"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "description", b"description", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "mtu", b"mtu", "selection", b"selection", "slow", b"slow"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_kind: _TypeAlias = _typing.Literal["loss", "burst_loss", "delay", "duplication", "corruption", "bandwidth", "link_failure", "slow", "mtu"]  # noqa: Y015
+    _WhichOneofArgType_kind: _TypeAlias = _typing.Literal["kind", b"kind"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_kind) -> _WhichOneofReturnType_kind | None: ...
 
-global___Fault = Fault
+Global___Fault: _TypeAlias = Fault  # noqa: Y015
 
-@typing.final
-class ProgramLimits(google.protobuf.message.Message):
+@_typing.final
+class ProgramLimits(_message.Message):
     """Timeouts and resource limits for each node that runs an external program."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    BUILD_FIELD_NUMBER: builtins.int
-    START_FIELD_NUMBER: builtins.int
-    CLIENT_FIELD_NUMBER: builtins.int
-    MEMORY_BYTES_FIELD_NUMBER: builtins.int
-    OUTPUT_BYTES_FIELD_NUMBER: builtins.int
-    OPEN_FILES_FIELD_NUMBER: builtins.int
-    PROCESSES_FIELD_NUMBER: builtins.int
-    DISK_BYTES_FIELD_NUMBER: builtins.int
-    memory_bytes: builtins.int
+    BUILD_FIELD_NUMBER: _builtins.int
+    START_FIELD_NUMBER: _builtins.int
+    CLIENT_FIELD_NUMBER: _builtins.int
+    MEMORY_BYTES_FIELD_NUMBER: _builtins.int
+    OUTPUT_BYTES_FIELD_NUMBER: _builtins.int
+    OPEN_FILES_FIELD_NUMBER: _builtins.int
+    PROCESSES_FIELD_NUMBER: _builtins.int
+    DISK_BYTES_FIELD_NUMBER: _builtins.int
+    memory_bytes: _builtins.int
     """Optional. The maximum memory use of a node and its child processes, in bytes. A node that exceeds the limit is
     killed. If 0, the limit is 1 GiB.
     """
-    output_bytes: builtins.int
+    output_bytes: _builtins.int
     """Optional. The maximum number of bytes that a node can write to standard output and standard error. A node that
     exceeds the limit is killed. If 0, the limit is 256 MiB.
     """
-    open_files: builtins.int
+    open_files: _builtins.int
     """Optional. The maximum number of files and sockets that a node can have open. If 0, the operating system's limit
     applies.
     """
-    processes: builtins.int
+    processes: _builtins.int
     """Optional. The maximum number of processes and threads for a node, including its child processes. A node that
     exceeds the limit is killed. If 0, the limit is 128.
     """
-    disk_bytes: builtins.int
+    disk_bytes: _builtins.int
     """Optional. The maximum disk usage of a node's directory, in bytes. A node that exceeds the limit is killed. If 0,
     the limit is 1 GiB.
     """
-    @property
-    def build(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def build(self) -> _duration_pb2.Duration:
         """Optional. The timeout for each build command. The default is 2 minutes."""
 
-    @property
-    def start(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def start(self) -> _duration_pb2.Duration:
         """Optional. The maximum time for a node to become ready after it starts. The default is 15 seconds."""
 
-    @property
-    def client(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def client(self) -> _duration_pb2.Duration:
         """Optional. The timeout for each invocation of the client command. The default is 10 seconds."""
 
     def __init__(
         self,
         *,
-        build: google.protobuf.duration_pb2.Duration | None = ...,
-        start: google.protobuf.duration_pb2.Duration | None = ...,
-        client: google.protobuf.duration_pb2.Duration | None = ...,
-        memory_bytes: builtins.int = ...,
-        output_bytes: builtins.int = ...,
-        open_files: builtins.int = ...,
-        processes: builtins.int = ...,
-        disk_bytes: builtins.int = ...,
+        build: _duration_pb2.Duration | None = ...,
+        start: _duration_pb2.Duration | None = ...,
+        client: _duration_pb2.Duration | None = ...,
+        memory_bytes: _builtins.int = ...,
+        output_bytes: _builtins.int = ...,
+        open_files: _builtins.int = ...,
+        processes: _builtins.int = ...,
+        disk_bytes: _builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["build", b"build", "client", b"client", "start", b"start"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["build", b"build", "client", b"client", "disk_bytes", b"disk_bytes", "memory_bytes", b"memory_bytes", "open_files", b"open_files", "output_bytes", b"output_bytes", "processes", b"processes", "start", b"start"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["build", b"build", "client", b"client", "start", b"start"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["build", b"build", "client", b"client", "disk_bytes", b"disk_bytes", "memory_bytes", b"memory_bytes", "open_files", b"open_files", "output_bytes", b"output_bytes", "processes", b"processes", "start", b"start"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ProgramLimits = ProgramLimits
+Global___ProgramLimits: _TypeAlias = ProgramLimits  # noqa: Y015
 
-@typing.final
-class ExternalProgram(google.protobuf.message.Message):
+@_typing.final
+class ExternalProgram(_message.Message):
     """The commands that build, start and control a third-party node implementation, such as a student's submission.
 
     If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
@@ -1244,126 +1309,133 @@ class ExternalProgram(google.protobuf.message.Message):
     - AddPeer, RemovePeer, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    CLIENT_FIELD_NUMBER: builtins.int
-    BUILD_FIELD_NUMBER: builtins.int
-    DIRECTORY_FIELD_NUMBER: builtins.int
-    IN_PLACE_FIELD_NUMBER: builtins.int
-    READY_PATTERN_FIELD_NUMBER: builtins.int
-    LIMITS_FIELD_NUMBER: builtins.int
-    PROGRAM_INTERFACE_FIELD_NUMBER: builtins.int
-    SANDBOXED_FIELD_NUMBER: builtins.int
-    DELIVERY_PATTERN_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    CLIENT_FIELD_NUMBER: _builtins.int
+    BUILD_FIELD_NUMBER: _builtins.int
+    DIRECTORY_FIELD_NUMBER: _builtins.int
+    IN_PLACE_FIELD_NUMBER: _builtins.int
+    READY_PATTERN_FIELD_NUMBER: _builtins.int
+    LIMITS_FIELD_NUMBER: _builtins.int
+    PROGRAM_INTERFACE_FIELD_NUMBER: _builtins.int
+    SANDBOXED_FIELD_NUMBER: _builtins.int
+    DELIVERY_PATTERN_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """The command that starts a node, for example `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name}
     -peers={peers}`. Required unless the command can be detected from `directory`.
     """
-    client: builtins.str
+    client: _builtins.str
     """Optional. The command that sends a request to a node, for example `./client/client -UIPort={ui} -msg={text}
     -dest={dest}`. Without a client command, the nodes cannot be instructed to send messages.
     """
-    directory: builtins.str
+    directory: _builtins.str
     """Optional. The absolute path of the program's directory on the server. The build runs in a copy of the directory,
     and each node gets its own copy of the result. If empty, nodes start in empty directories.
     """
-    in_place: builtins.bool
+    in_place: _builtins.bool
     """Optional. If true, the build and the nodes run directly in `directory` instead of in copies. Cannot be combined
     with `sandboxed`.
     """
-    ready_pattern: builtins.str
+    ready_pattern: _builtins.str
     """Optional. A regular expression that matches the line that a node prints when it is ready. If empty, a node is
     considered ready when its ports are open.
     """
-    program_interface: global___ProgramInterface.ValueType
+    program_interface: Global___ProgramInterface.ValueType
     """Optional. The mechanism by which the program communicates with the network. The default is
     PROGRAM_INTERFACE_SOCKETS.
     """
-    sandboxed: builtins.bool
+    sandboxed: _builtins.bool
     """Optional. If true, the build and the nodes run in a sandbox that exposes only their copy of `directory` and the
     system's programs, without network access. The request fails with UNIMPLEMENTED if the program uses sockets or if
     the server has no sandbox support. See docs/guides/external-nodes.md.
     """
-    delivery_pattern: builtins.str
+    delivery_pattern: _builtins.str
     """Optional. For programs with a custom wire protocol, a regular expression that matches the line that a node prints
     when it receives a message. The first capture group, or the whole match if there is no group, is the message
     payload. See docs/guides/external-nodes.md.
     """
-    @property
-    def build(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def build(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The shell commands that build the program. They run once, before any node starts."""
 
-    @property
-    def limits(self) -> global___ProgramLimits:
+    @_builtins.property
+    def limits(self) -> Global___ProgramLimits:
         """Optional. The timeouts and resource limits for each node. If unset, the default limits apply."""
 
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        client: builtins.str = ...,
-        build: collections.abc.Iterable[builtins.str] | None = ...,
-        directory: builtins.str = ...,
-        in_place: builtins.bool = ...,
-        ready_pattern: builtins.str = ...,
-        limits: global___ProgramLimits | None = ...,
-        program_interface: global___ProgramInterface.ValueType = ...,
-        sandboxed: builtins.bool = ...,
-        delivery_pattern: builtins.str = ...,
+        node: _builtins.str = ...,
+        client: _builtins.str = ...,
+        build: _abc.Iterable[_builtins.str] | None = ...,
+        directory: _builtins.str = ...,
+        in_place: _builtins.bool = ...,
+        ready_pattern: _builtins.str = ...,
+        limits: Global___ProgramLimits | None = ...,
+        program_interface: Global___ProgramInterface.ValueType = ...,
+        sandboxed: _builtins.bool = ...,
+        delivery_pattern: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["limits", b"limits"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["build", b"build", "client", b"client", "delivery_pattern", b"delivery_pattern", "directory", b"directory", "in_place", b"in_place", "limits", b"limits", "node", b"node", "program_interface", b"program_interface", "ready_pattern", b"ready_pattern", "sandboxed", b"sandboxed"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["limits", b"limits"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["build", b"build", "client", b"client", "delivery_pattern", b"delivery_pattern", "directory", b"directory", "in_place", b"in_place", "limits", b"limits", "node", b"node", "program_interface", b"program_interface", "ready_pattern", b"ready_pattern", "sandboxed", b"sandboxed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ExternalProgram = ExternalProgram
+Global___ExternalProgram: _TypeAlias = ExternalProgram  # noqa: Y015
 
-@typing.final
-class NewNode(google.protobuf.message.Message):
+@_typing.final
+class NewNode(_message.Message):
     """The configuration of a node to add to a network."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class SettingsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class SettingsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.float
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.float
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.float = ...,
+            key: _builtins.str = ...,
+            value: _builtins.float = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    NAME_FIELD_NUMBER: builtins.int
-    SETTINGS_FIELD_NUMBER: builtins.int
-    STRATEGY_FIELD_NUMBER: builtins.int
-    NEIGHBORS_FIELD_NUMBER: builtins.int
-    PROGRAM_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
+    STRATEGY_FIELD_NUMBER: _builtins.int
+    NEIGHBORS_FIELD_NUMBER: _builtins.int
+    PROGRAM_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """Optional. The name of the node, up to 238 bytes (255 in the course mode). The name must differ from those of all
     current and removed nodes. If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
     """
-    strategy: builtins.str
+    strategy: _builtins.str
     """Optional. The node's dissemination strategy: `tree`, `mongering` or `simple`. If empty, the node uses the network's
     strategy.
     """
-    @property
-    def settings(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.float]:
+    @_builtins.property
+    def settings(self) -> _containers.ScalarMap[_builtins.str, _builtins.float]:
         """Optional. Protocol settings that override the network's settings for this node, keyed by the names in
         docs/reference/settings.md.
         """
 
-    @property
-    def neighbors(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def neighbors(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The names of the nodes to link this node to. The list can include other nodes in the same request."""
 
-    @property
-    def program(self) -> global___ExternalProgram:
+    @_builtins.property
+    def program(self) -> Global___ExternalProgram:
         """Optional. An external program to run instead of the built-in node. Because this field executes arbitrary commands,
         it requires the `admin` scope and a server that was started with `--allow-programs`.
         """
@@ -1371,75 +1443,86 @@ class NewNode(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        settings: collections.abc.Mapping[builtins.str, builtins.float] | None = ...,
-        strategy: builtins.str = ...,
-        neighbors: collections.abc.Iterable[builtins.str] | None = ...,
-        program: global___ExternalProgram | None = ...,
+        name: _builtins.str = ...,
+        settings: _abc.Mapping[_builtins.str, _builtins.float] | None = ...,
+        strategy: _builtins.str = ...,
+        neighbors: _abc.Iterable[_builtins.str] | None = ...,
+        program: Global___ExternalProgram | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["program", b"program"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name", "neighbors", b"neighbors", "program", b"program", "settings", b"settings", "strategy", b"strategy"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["program", b"program"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "neighbors", b"neighbors", "program", b"program", "settings", b"settings", "strategy", b"strategy"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NewNode = NewNode
+Global___NewNode: _TypeAlias = NewNode  # noqa: Y015
 
-@typing.final
-class Topology(google.protobuf.message.Message):
+@_typing.final
+class Topology(_message.Message):
     """A generated network topology."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """Optional. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
     `peerster help network up` to list all topologies. Must be empty if `CreateNetworkRequest.join` is set.
     Otherwise, the default is `ring`, or `line` for fewer than three nodes. With
     `CreateNetworkRequest.radio_range`, the default is no links.
     """
-    nodes: builtins.int
+    nodes: _builtins.int
     """Required. The number of nodes to create. The limit depends on the engine (see docs/reference/input-limits.md)."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        nodes: builtins.int = ...,
+        name: _builtins.str = ...,
+        nodes: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Topology = Topology
+Global___Topology: _TypeAlias = Topology  # noqa: Y015
 
-@typing.final
-class EdgeList(google.protobuf.message.Message):
+@_typing.final
+class EdgeList(_message.Message):
     """A topology that is defined by an explicit list of links."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    LINKS_FIELD_NUMBER: builtins.int
-    @property
-    def links(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkLink]:
+    LINKS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkLink]:
         """The links of the network. A node is created for each distinct name, in order of first appearance."""
 
     def __init__(
         self,
         *,
-        links: collections.abc.Iterable[global___NetworkLink] | None = ...,
+        links: _abc.Iterable[Global___NetworkLink] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["links", b"links"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["links", b"links"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___EdgeList = EdgeList
+Global___EdgeList: _TypeAlias = EdgeList  # noqa: Y015
 
-@typing.final
-class LinkSettings(google.protobuf.message.Message):
+@_typing.final
+class LinkSettings(_message.Message):
     """The baseline characteristics of all links. Unlike faults, these settings are not affected by HealFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DELAY_FIELD_NUMBER: builtins.int
-    LOSS_FIELD_NUMBER: builtins.int
-    loss: builtins.float
+    DELAY_FIELD_NUMBER: _builtins.int
+    LOSS_FIELD_NUMBER: _builtins.int
+    loss: _builtins.float
     """Optional. The probability that a datagram is lost, from 0 to 1. The default is 0."""
-    @property
-    def delay(self) -> global___DelayFault:
+    @_builtins.property
+    def delay(self) -> Global___DelayFault:
         """Optional. The latency of each link. If unset, no latency is added, except by
         `CreateNetworkRequest.default_jitter`.
         """
@@ -1447,175 +1530,190 @@ class LinkSettings(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        delay: global___DelayFault | None = ...,
-        loss: builtins.float = ...,
+        delay: Global___DelayFault | None = ...,
+        loss: _builtins.float = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["delay", b"delay"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["delay", b"delay", "loss", b"loss"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay", "loss", b"loss"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LinkSettings = LinkSettings
+Global___LinkSettings: _TypeAlias = LinkSettings  # noqa: Y015
 
-@typing.final
-class CreateNetworkRequest(google.protobuf.message.Message):
+@_typing.final
+class CreateNetworkRequest(_message.Message):
     """Request message for NetworkService.CreateNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class SettingsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class SettingsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.float
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.float
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.float = ...,
+            key: _builtins.str = ...,
+            value: _builtins.float = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    @typing.final
-    class FilesEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class FilesEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.bytes
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.bytes
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.bytes = ...,
+            key: _builtins.str = ...,
+            value: _builtins.bytes = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    @typing.final
-    class TagsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class TagsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.str
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.str
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.str = ...,
+            key: _builtins.str = ...,
+            value: _builtins.str = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    NAME_FIELD_NUMBER: builtins.int
-    ENGINE_FIELD_NUMBER: builtins.int
-    SEED_FIELD_NUMBER: builtins.int
-    TOPOLOGY_FIELD_NUMBER: builtins.int
-    EDGES_FIELD_NUMBER: builtins.int
-    GRAPHML_FIELD_NUMBER: builtins.int
-    NETWORK_FILE_FIELD_NUMBER: builtins.int
-    NAMES_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    SETTINGS_FIELD_NUMBER: builtins.int
-    STRATEGY_FIELD_NUMBER: builtins.int
-    LINKS_FIELD_NUMBER: builtins.int
-    MAX_OUTPUT_LINES_FIELD_NUMBER: builtins.int
-    PROGRAM_FIELD_NUMBER: builtins.int
-    FILES_FIELD_NUMBER: builtins.int
-    DIGEST_FIELD_NUMBER: builtins.int
-    STORAGE_FIELD_NUMBER: builtins.int
-    ATTACHED_FIELD_NUMBER: builtins.int
-    OPEN_EXISTING_FIELD_NUMBER: builtins.int
-    TEMPORARY_FIELD_NUMBER: builtins.int
-    CLUSTER_FIELD_NUMBER: builtins.int
-    COURSE_FIELD_NUMBER: builtins.int
-    JOIN_FIELD_NUMBER: builtins.int
-    MEMBERSHIP_FIELD_NUMBER: builtins.int
-    TAGS_FIELD_NUMBER: builtins.int
-    ENCRYPTED_FIELD_NUMBER: builtins.int
-    PRIVATE_DIRECTORY_FIELD_NUMBER: builtins.int
-    DEFAULT_SEED_FIELD_NUMBER: builtins.int
-    DEFAULT_JITTER_FIELD_NUMBER: builtins.int
-    RADIO_RANGE_FIELD_NUMBER: builtins.int
-    STOP_AT_END_FIELD_NUMBER: builtins.int
-    RECORDING_FIELD_NUMBER: builtins.int
-    NAME_FROM_FILE_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    ENGINE_FIELD_NUMBER: _builtins.int
+    SEED_FIELD_NUMBER: _builtins.int
+    TOPOLOGY_FIELD_NUMBER: _builtins.int
+    EDGES_FIELD_NUMBER: _builtins.int
+    GRAPHML_FIELD_NUMBER: _builtins.int
+    NETWORK_FILE_FIELD_NUMBER: _builtins.int
+    NAMES_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
+    STRATEGY_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    MAX_OUTPUT_LINES_FIELD_NUMBER: _builtins.int
+    PROGRAM_FIELD_NUMBER: _builtins.int
+    FILES_FIELD_NUMBER: _builtins.int
+    DIGEST_FIELD_NUMBER: _builtins.int
+    STORAGE_FIELD_NUMBER: _builtins.int
+    ATTACHED_FIELD_NUMBER: _builtins.int
+    OPEN_EXISTING_FIELD_NUMBER: _builtins.int
+    TEMPORARY_FIELD_NUMBER: _builtins.int
+    CLUSTER_FIELD_NUMBER: _builtins.int
+    COURSE_FIELD_NUMBER: _builtins.int
+    JOIN_FIELD_NUMBER: _builtins.int
+    MEMBERSHIP_FIELD_NUMBER: _builtins.int
+    TAGS_FIELD_NUMBER: _builtins.int
+    ENCRYPTED_FIELD_NUMBER: _builtins.int
+    PRIVATE_DIRECTORY_FIELD_NUMBER: _builtins.int
+    DEFAULT_SEED_FIELD_NUMBER: _builtins.int
+    DEFAULT_JITTER_FIELD_NUMBER: _builtins.int
+    RADIO_RANGE_FIELD_NUMBER: _builtins.int
+    STOP_AT_END_FIELD_NUMBER: _builtins.int
+    RECORDING_FIELD_NUMBER: _builtins.int
+    NAME_FROM_FILE_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`."""
-    engine: global___NetworkEngine.ValueType
+    engine: Global___NetworkEngine.ValueType
     """Optional. The engine that runs the nodes. If unspecified, the engine is inferred from `network_file`, `program` or
     `attached`, and otherwise defaults to NETWORK_ENGINE_EMULATED.
     """
-    seed: builtins.int
+    seed: _builtins.int
     """Optional. The seed for all random choices, at most 2^53 - 1. If unset, the server uses the seed in the network file
     or chooses a seed.
     """
-    graphml: builtins.str
+    graphml: _builtins.str
     """A graph in GraphML format. Nodes are named after their labels, or after their IDs if they have no labels. Delay
     and bandwidth attributes on edges are applied to the links.
     """
-    network_file: builtins.str
+    network_file: _builtins.str
     """The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`,
     `seed`, `strategy`, `course` and `cluster` override the values in the file. The `names`, `nodes`, `settings`,
     `links`, `program`, `join`, `membership`, `tags` and `encrypted` fields must be unset. The file's timeline and workload
     start after its warm-up period.
     """
-    strategy: builtins.str
+    strategy: _builtins.str
     """Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
     docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
     `tree`, or `mongering` in the course mode. Custom strategies require a server that was started with
     `--allow-strategies`.
     """
-    max_output_lines: builtins.int
+    max_output_lines: _builtins.int
     """Optional. The number of recent output lines to retain per node for ListOutputLines, limited to 100,000 lines across
     all nodes. If 0, no lines are retained. Nodes that run as separate processes always retain their last 16 KiB of
     output.
     """
-    digest: builtins.bool
+    digest: _builtins.bool
     """Optional. If true, the server computes a digest of the run and returns it from GetReport. Computing the digest
     slows down the run. Applies only to emulated networks.
     """
-    storage: builtins.bool
+    storage: _builtins.bool
     """Optional. If true, each node persists its log for the lifetime of the network and restores the log when it
     restarts. A storage configuration in the network file takes precedence.
     """
-    open_existing: builtins.bool
+    open_existing: _builtins.bool
     """Optional. If true and a network with this name already exists, the call returns that network. The call fails with
     ALREADY_EXISTS if a field in this request differs from the value with which the network was created. Requires
     `name`.
     """
-    temporary: builtins.bool
+    temporary: _builtins.bool
     """Optional. If true, the network is deleted automatically after two minutes without any call that refers to it. A
     temporary network is not listed by ListNetworks and must always be addressed by name.
     """
-    cluster: builtins.str
+    cluster: _builtins.str
     """Optional. The name of the cluster that all nodes belong to (see docs/concepts/clusters.md): 1 to 32 ASCII letters,
     digits, `.`, `_` or `-`. A cluster cannot have external programs, simple mode or `extensions=0`.
     """
-    course: builtins.bool
+    course: _builtins.bool
     """Optional. Whether the nodes use the packets of the EPFL course (CS-438), with `mongering` as the default strategy. A
     restart can then lose messages (see docs/concepts/course-mode.md). External programs, simple mode and `extensions=0`
     in this request imply the course mode. Set the field to add such nodes later. Cannot be combined with `cluster`,
     `join`, `membership` or `encrypted`.
     """
-    membership: builtins.bool
+    membership: _builtins.bool
     """Optional. If true, the nodes keep member lists and detect failures. Without `join`, their neighbors remain those of
     the topology. The default `cluster` is then `default`.
     """
-    encrypted: builtins.bool
+    encrypted: _builtins.bool
     """Optional. If true, the nodes share a cluster key and encrypt all datagrams. The default `cluster` is then `default`."""
-    private_directory: builtins.bool
+    private_directory: _builtins.bool
     """Optional. If true, nodes on real sockets keep their `_SharedFiles` and `_Downloads` in a new directory, which is
     deleted with the network. By default, all networks share the server's working directory. A server that a client
     library has started without authentication always uses a new directory.
     """
-    default_seed: builtins.int
+    default_seed: _builtins.int
     """Optional. The seed to use if neither `seed` nor the network file specifies a seed, at most 2^53 - 1. This field is
     ignored if `open_existing` finds a network.
     """
-    default_jitter: builtins.bool
+    default_jitter: _builtins.bool
     """Optional. If true, the links of an emulated network delay each datagram by 1 to 5 ms, so that different seeds
     produce different orders of events. The delay is a link setting: delay faults add to it, and HealFaults does not
     remove it. This field is ignored if `links.delay` or `network_file` is set, if the engine is not emulated, or if
@@ -1623,82 +1721,82 @@ class CreateNetworkRequest(google.protobuf.message.Message):
 
     Without any delay, packets take no time and simultaneous events have a fixed order.
     """
-    radio_range: builtins.float
+    radio_range: _builtins.float
     """Optional. The distance up to which two nodes are linked once MoveNode has placed both, in any unit. Must be greater
     than 0 and at most 10^12. A `topology` without a name then has no links. The links of any other shape remain until
     both of their nodes are placed. Cannot be combined with `network_file` or `join`.
     """
-    stop_at_end: builtins.bool
+    stop_at_end: _builtins.bool
     """Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
     pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
     the report of that moment.
     """
-    name_from_file: builtins.bool
+    name_from_file: _builtins.bool
     """Optional. If true and `name` is empty, the network takes the `name` of `network_file`, if the file has that key."""
-    @property
-    def topology(self) -> global___Topology:
+    @_builtins.property
+    def topology(self) -> Global___Topology:
         """A generated topology, such as a ring or a complete graph."""
 
-    @property
-    def edges(self) -> global___EdgeList:
+    @_builtins.property
+    def edges(self) -> Global___EdgeList:
         """An explicit list of links."""
 
-    @property
-    def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The names of the nodes in `topology`, in order. Any remaining nodes are named by position, for example
         `n4` for the fourth node.
         """
 
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NewNode]:
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NewNode]:
         """Optional. Additional nodes to create. If an entry has the name of a node in the topology, the entry configures that
         node instead.
         """
 
-    @property
-    def settings(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.float]:
+    @_builtins.property
+    def settings(self) -> _containers.ScalarMap[_builtins.str, _builtins.float]:
         """Optional. The protocol settings for all nodes, keyed by the names in docs/reference/settings.md. If `strategy` is
         empty, settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
         """
 
-    @property
-    def links(self) -> global___LinkSettings:
+    @_builtins.property
+    def links(self) -> Global___LinkSettings:
         """Optional. The baseline latency and packet loss of all links."""
 
-    @property
-    def program(self) -> global___ExternalProgram:
+    @_builtins.property
+    def program(self) -> Global___ExternalProgram:
         """Optional. The external program for all nodes that do not specify their own. See `NewNode.program` for the
         requirements.
         """
 
-    @property
-    def files(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.bytes]:
+    @_builtins.property
+    def files(self) -> _containers.ScalarMap[_builtins.str, _builtins.bytes]:
         """Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file.
         Files that neither the network file nor a custom strategy needs are ignored. The whole request must fit in 4 MiB.
         """
 
-    @property
-    def attached(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___AttachedNode]:
+    @_builtins.property
+    def attached(self) -> _containers.RepeatedCompositeFieldContainer[Global___AttachedNode]:
         """Optional. The running nodes that the `attached` engine can use. Listed nodes that are not part of the topology can
         be added later. If empty, the server uses the nodes from its `--attach` flag. Setting this field requires the
         `admin` scope because the server connects to the given addresses. Cannot be combined with another engine. This field
         is ignored if `network_file` lists attached nodes.
         """
 
-    @property
-    def join(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def join(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The names of the seed nodes of a self-organizing cluster. Every node joins through the seed nodes
         whenever it starts, and chooses its own neighbors. Any node can reach any other node unless a fault prevents it,
         and requests to add or remove links fail with UNSUPPORTED. Specify the nodes with `nodes`, or with a `topology`
         that has no name. This field implies `membership`. The limit is 1,024 seed nodes.
         """
 
-    @property
-    def tags(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.str]:
+    @_builtins.property
+    def tags(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
         """Optional. The initial tags of every node. Requires `join` or `membership`."""
 
-    @property
-    def recording(self) -> global___Recording:
+    @_builtins.property
+    def recording(self) -> Global___Recording:
         """Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
         way that `stop_at_end` describes.
         """
@@ -1706,253 +1804,285 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        engine: global___NetworkEngine.ValueType = ...,
-        seed: builtins.int | None = ...,
-        topology: global___Topology | None = ...,
-        edges: global___EdgeList | None = ...,
-        graphml: builtins.str = ...,
-        network_file: builtins.str = ...,
-        names: collections.abc.Iterable[builtins.str] | None = ...,
-        nodes: collections.abc.Iterable[global___NewNode] | None = ...,
-        settings: collections.abc.Mapping[builtins.str, builtins.float] | None = ...,
-        strategy: builtins.str = ...,
-        links: global___LinkSettings | None = ...,
-        max_output_lines: builtins.int = ...,
-        program: global___ExternalProgram | None = ...,
-        files: collections.abc.Mapping[builtins.str, builtins.bytes] | None = ...,
-        digest: builtins.bool = ...,
-        storage: builtins.bool = ...,
-        attached: collections.abc.Iterable[global___AttachedNode] | None = ...,
-        open_existing: builtins.bool = ...,
-        temporary: builtins.bool = ...,
-        cluster: builtins.str = ...,
-        course: builtins.bool = ...,
-        join: collections.abc.Iterable[builtins.str] | None = ...,
-        membership: builtins.bool = ...,
-        tags: collections.abc.Mapping[builtins.str, builtins.str] | None = ...,
-        encrypted: builtins.bool = ...,
-        private_directory: builtins.bool = ...,
-        default_seed: builtins.int | None = ...,
-        default_jitter: builtins.bool = ...,
-        radio_range: builtins.float | None = ...,
-        stop_at_end: builtins.bool = ...,
-        recording: global___Recording | None = ...,
-        name_from_file: builtins.bool = ...,
+        name: _builtins.str = ...,
+        engine: Global___NetworkEngine.ValueType = ...,
+        seed: _builtins.int | None = ...,
+        topology: Global___Topology | None = ...,
+        edges: Global___EdgeList | None = ...,
+        graphml: _builtins.str = ...,
+        network_file: _builtins.str = ...,
+        names: _abc.Iterable[_builtins.str] | None = ...,
+        nodes: _abc.Iterable[Global___NewNode] | None = ...,
+        settings: _abc.Mapping[_builtins.str, _builtins.float] | None = ...,
+        strategy: _builtins.str = ...,
+        links: Global___LinkSettings | None = ...,
+        max_output_lines: _builtins.int = ...,
+        program: Global___ExternalProgram | None = ...,
+        files: _abc.Mapping[_builtins.str, _builtins.bytes] | None = ...,
+        digest: _builtins.bool = ...,
+        storage: _builtins.bool = ...,
+        attached: _abc.Iterable[Global___AttachedNode] | None = ...,
+        open_existing: _builtins.bool = ...,
+        temporary: _builtins.bool = ...,
+        cluster: _builtins.str = ...,
+        course: _builtins.bool = ...,
+        join: _abc.Iterable[_builtins.str] | None = ...,
+        membership: _builtins.bool = ...,
+        tags: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        encrypted: _builtins.bool = ...,
+        private_directory: _builtins.bool = ...,
+        default_seed: _builtins.int | None = ...,
+        default_jitter: _builtins.bool = ...,
+        radio_range: _builtins.float | None = ...,
+        stop_at_end: _builtins.bool = ...,
+        recording: Global___Recording | None = ...,
+        name_from_file: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "name_from_file", b"name_from_file", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "settings", b"settings", "shape", b"shape", "stop_at_end", b"stop_at_end", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_default_seed", b"_default_seed"]) -> typing.Literal["default_seed"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_radio_range", b"_radio_range"]) -> typing.Literal["radio_range"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_seed", b"_seed"]) -> typing.Literal["seed"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["shape", b"shape"]) -> typing.Literal["topology", "edges", "graphml", "network_file"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "default_seed", b"default_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "shape", b"shape", "topology", b"topology"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_default_seed", b"_default_seed", "_radio_range", b"_radio_range", "_seed", b"_seed", "attached", b"attached", "cluster", b"cluster", "course", b"course", "default_jitter", b"default_jitter", "default_seed", b"default_seed", "digest", b"digest", "edges", b"edges", "encrypted", b"encrypted", "engine", b"engine", "files", b"files", "graphml", b"graphml", "join", b"join", "links", b"links", "max_output_lines", b"max_output_lines", "membership", b"membership", "name", b"name", "name_from_file", b"name_from_file", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "private_directory", b"private_directory", "program", b"program", "radio_range", b"radio_range", "recording", b"recording", "seed", b"seed", "settings", b"settings", "shape", b"shape", "stop_at_end", b"stop_at_end", "storage", b"storage", "strategy", b"strategy", "tags", b"tags", "temporary", b"temporary", "topology", b"topology"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__default_seed: _TypeAlias = _typing.Literal["default_seed"]  # noqa: Y015
+    _WhichOneofArgType__default_seed: _TypeAlias = _typing.Literal["_default_seed", b"_default_seed"]  # noqa: Y015
+    _WhichOneofReturnType__radio_range: _TypeAlias = _typing.Literal["radio_range"]  # noqa: Y015
+    _WhichOneofArgType__radio_range: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range"]  # noqa: Y015
+    _WhichOneofReturnType__seed: _TypeAlias = _typing.Literal["seed"]  # noqa: Y015
+    _WhichOneofArgType__seed: _TypeAlias = _typing.Literal["_seed", b"_seed"]  # noqa: Y015
+    _WhichOneofReturnType_shape: _TypeAlias = _typing.Literal["topology", "edges", "graphml", "network_file"]  # noqa: Y015
+    _WhichOneofArgType_shape: _TypeAlias = _typing.Literal["shape", b"shape"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__default_seed) -> _WhichOneofReturnType__default_seed | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__radio_range) -> _WhichOneofReturnType__radio_range | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__seed) -> _WhichOneofReturnType__seed | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_shape) -> _WhichOneofReturnType_shape | None: ...
 
-global___CreateNetworkRequest = CreateNetworkRequest
+Global___CreateNetworkRequest: _TypeAlias = CreateNetworkRequest  # noqa: Y015
 
-@typing.final
-class Recording(google.protobuf.message.Message):
+@_typing.final
+class Recording(_message.Message):
     """The end of a recorded run, as in `Replay`."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    END_TIME_FIELD_NUMBER: builtins.int
-    DIGEST_FIELD_NUMBER: builtins.int
-    digest: builtins.str
+    END_TIME_FIELD_NUMBER: _builtins.int
+    DIGEST_FIELD_NUMBER: _builtins.int
+    digest: _builtins.str
     """The digest of the original run, for comparison with `GetReportResponse.digest`. May be empty."""
-    @property
-    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def end_time(self) -> _duration_pb2.Duration:
         """The network time at which the recording ends."""
 
     def __init__(
         self,
         *,
-        end_time: google.protobuf.duration_pb2.Duration | None = ...,
-        digest: builtins.str = ...,
+        end_time: _duration_pb2.Duration | None = ...,
+        digest: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["end_time", b"end_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["digest", b"digest", "end_time", b"end_time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["end_time", b"end_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["digest", b"digest", "end_time", b"end_time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Recording = Recording
+Global___Recording: _TypeAlias = Recording  # noqa: Y015
 
-@typing.final
-class AttachedNode(google.protobuf.message.Message):
+@_typing.final
+class AttachedNode(_message.Message):
     """The connection details of a running node that the `attached` engine can use."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    API_ADDRESS_FIELD_NUMBER: builtins.int
-    GOSSIP_ADDRESS_FIELD_NUMBER: builtins.int
-    TLS_FIELD_NUMBER: builtins.int
-    TOKEN_FILE_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    API_ADDRESS_FIELD_NUMBER: _builtins.int
+    GOSSIP_ADDRESS_FIELD_NUMBER: _builtins.int
+    TLS_FIELD_NUMBER: _builtins.int
+    TOKEN_FILE_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """Required. The name with which the node was started."""
-    api_address: builtins.str
+    api_address: _builtins.str
     """Required. The address (`host:port`) at which the server can reach the node's API."""
-    gossip_address: builtins.str
+    gossip_address: _builtins.str
     """Required. The address (`host:port`) at which other nodes can reach the node's gossip port."""
-    tls: builtins.str
+    tls: _builtins.str
     """Optional. The absolute path, on the server, of the directory with the TLS certificates for the node's API. If
     empty, the server connects without TLS.
     """
-    token_file: builtins.str
+    token_file: _builtins.str
     """Optional. The absolute path, on the server, of a file that contains a bearer token for the node's API. If empty, no
     token is sent.
     """
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        api_address: builtins.str = ...,
-        gossip_address: builtins.str = ...,
-        tls: builtins.str = ...,
-        token_file: builtins.str = ...,
+        name: _builtins.str = ...,
+        api_address: _builtins.str = ...,
+        gossip_address: _builtins.str = ...,
+        tls: _builtins.str = ...,
+        token_file: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["api_address", b"api_address", "gossip_address", b"gossip_address", "name", b"name", "tls", b"tls", "token_file", b"token_file"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["api_address", b"api_address", "gossip_address", b"gossip_address", "name", b"name", "tls", b"tls", "token_file", b"token_file"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AttachedNode = AttachedNode
+Global___AttachedNode: _TypeAlias = AttachedNode  # noqa: Y015
 
-@typing.final
-class CreateNetworkResponse(google.protobuf.message.Message):
+@_typing.final
+class CreateNetworkResponse(_message.Message):
     """Response message for NetworkService.CreateNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NOTES_FIELD_NUMBER: builtins.int
-    EXISTED_FIELD_NUMBER: builtins.int
-    existed: builtins.bool
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NOTES_FIELD_NUMBER: _builtins.int
+    EXISTED_FIELD_NUMBER: _builtins.int
+    existed: _builtins.bool
     """True if `open_existing` was set and the network already existed."""
-    @property
-    def network(self) -> global___Network:
+    @_builtins.property
+    def network(self) -> Global___Network:
         """The network that was created or opened."""
 
-    @property
-    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Human-readable warnings, for example about parts of the input that were ignored or defaults that were assumed."""
 
     def __init__(
         self,
         *,
-        network: global___Network | None = ...,
-        notes: collections.abc.Iterable[builtins.str] | None = ...,
-        existed: builtins.bool = ...,
+        network: Global___Network | None = ...,
+        notes: _abc.Iterable[_builtins.str] | None = ...,
+        existed: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["network", b"network"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["existed", b"existed", "network", b"network", "notes", b"notes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["network", b"network"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["existed", b"existed", "network", b"network", "notes", b"notes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CreateNetworkResponse = CreateNetworkResponse
+Global___CreateNetworkResponse: _TypeAlias = CreateNetworkResponse  # noqa: Y015
 
-@typing.final
-class ListNetworksRequest(google.protobuf.message.Message):
+@_typing.final
+class ListNetworksRequest(_message.Message):
     """Request message for NetworkService.ListNetworks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    NETWORK_FIELD_NUMBER: builtins.int
-    page_size: builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    NETWORK_FIELD_NUMBER: _builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of networks to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListNetworks response. If empty, the first page is returned."""
-    network: builtins.str
+    network: _builtins.str
     """Optional. If set, only the network with this name is returned, even if it is temporary. The call fails with
     NOT_FOUND if the network does not exist.
     """
     def __init__(
         self,
         *,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
-        network: builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+        network: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListNetworksRequest = ListNetworksRequest
+Global___ListNetworksRequest: _TypeAlias = ListNetworksRequest  # noqa: Y015
 
-@typing.final
-class ListNetworksResponse(google.protobuf.message.Message):
+@_typing.final
+class ListNetworksResponse(_message.Message):
     """Response message for NetworkService.ListNetworks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORKS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    NETWORKS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def networks(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Network]:
+    @_builtins.property
+    def networks(self) -> _containers.RepeatedCompositeFieldContainer[Global___Network]:
         """The networks, in the order in which they were created."""
 
     def __init__(
         self,
         *,
-        networks: collections.abc.Iterable[global___Network] | None = ...,
-        next_page_token: builtins.str = ...,
+        networks: _abc.Iterable[Global___Network] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["networks", b"networks", "next_page_token", b"next_page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["networks", b"networks", "next_page_token", b"next_page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListNetworksResponse = ListNetworksResponse
+Global___ListNetworksResponse: _TypeAlias = ListNetworksResponse  # noqa: Y015
 
-@typing.final
-class GetNetworkRequest(google.protobuf.message.Message):
+@_typing.final
+class GetNetworkRequest(_message.Message):
     """Request message for NetworkService.GetNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
+        network: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetNetworkRequest = GetNetworkRequest
+Global___GetNetworkRequest: _TypeAlias = GetNetworkRequest  # noqa: Y015
 
-@typing.final
-class GetNetworkResponse(google.protobuf.message.Message):
+@_typing.final
+class GetNetworkResponse(_message.Message):
     """Response message for NetworkService.GetNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    LINKS_FIELD_NUMBER: builtins.int
-    FAULTS_FIELD_NUMBER: builtins.int
-    SETTINGS_FIELD_NUMBER: builtins.int
-    BASELINE_FIELD_NUMBER: builtins.int
-    @property
-    def network(self) -> global___Network:
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    FAULTS_FIELD_NUMBER: _builtins.int
+    SETTINGS_FIELD_NUMBER: _builtins.int
+    BASELINE_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def network(self) -> Global___Network:
         """A summary of the network's configuration and current state."""
 
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkNode]:
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkNode]:
         """The first 1,000 nodes of the network. Use ListNodes to retrieve all nodes."""
 
-    @property
-    def links(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkLink]:
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkLink]:
         """The first 10,000 links of the network. Use ListLinks to retrieve all links."""
 
-    @property
-    def faults(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Fault]:
+    @_builtins.property
+    def faults(self) -> _containers.RepeatedCompositeFieldContainer[Global___Fault]:
         """The faults that are currently active."""
 
-    @property
-    def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.Setting]:
+    @_builtins.property
+    def settings(self) -> _containers.RepeatedCompositeFieldContainer[_node_pb2.Setting]:
         """The network-wide protocol settings. Individual nodes can override these values."""
 
-    @property
-    def baseline(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Fault]:
+    @_builtins.property
+    def baseline(self) -> _containers.RepeatedCompositeFieldContainer[Global___Fault]:
         """The link properties that the network was created with, such as packet loss and delay, in the form of faults without
         IDs. They cannot be healed, and active faults apply in addition to them. Properties of individual links are
         included for the first 10,000 links that have any.
@@ -1961,574 +2091,670 @@ class GetNetworkResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        network: global___Network | None = ...,
-        nodes: collections.abc.Iterable[global___NetworkNode] | None = ...,
-        links: collections.abc.Iterable[global___NetworkLink] | None = ...,
-        faults: collections.abc.Iterable[global___Fault] | None = ...,
-        settings: collections.abc.Iterable[peerster.v1.node_pb2.Setting] | None = ...,
-        baseline: collections.abc.Iterable[global___Fault] | None = ...,
+        network: Global___Network | None = ...,
+        nodes: _abc.Iterable[Global___NetworkNode] | None = ...,
+        links: _abc.Iterable[Global___NetworkLink] | None = ...,
+        faults: _abc.Iterable[Global___Fault] | None = ...,
+        settings: _abc.Iterable[_node_pb2.Setting] | None = ...,
+        baseline: _abc.Iterable[Global___Fault] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["network", b"network"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["baseline", b"baseline", "faults", b"faults", "links", b"links", "network", b"network", "nodes", b"nodes", "settings", b"settings"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["network", b"network"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["baseline", b"baseline", "faults", b"faults", "links", b"links", "network", b"network", "nodes", b"nodes", "settings", b"settings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetNetworkResponse = GetNetworkResponse
+Global___GetNetworkResponse: _TypeAlias = GetNetworkResponse  # noqa: Y015
 
-@typing.final
-class DeleteNetworkRequest(google.protobuf.message.Message):
+@_typing.final
+class DeleteNetworkRequest(_message.Message):
     """Request message for NetworkService.DeleteNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
+        network: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DeleteNetworkRequest = DeleteNetworkRequest
+Global___DeleteNetworkRequest: _TypeAlias = DeleteNetworkRequest  # noqa: Y015
 
-@typing.final
-class DeleteNetworkResponse(google.protobuf.message.Message):
+@_typing.final
+class DeleteNetworkResponse(_message.Message):
     """Response message for NetworkService.DeleteNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DeleteNetworkResponse = DeleteNetworkResponse
+Global___DeleteNetworkResponse: _TypeAlias = DeleteNetworkResponse  # noqa: Y015
 
-@typing.final
-class ListNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class ListNodesRequest(_message.Message):
     """Request message for NetworkService.ListNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    page_size: builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of nodes to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListNodes response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        network: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListNodesRequest = ListNodesRequest
+Global___ListNodesRequest: _TypeAlias = ListNodesRequest  # noqa: Y015
 
-@typing.final
-class ListNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class ListNodesResponse(_message.Message):
     """Response message for NetworkService.ListNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODES_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    NODES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkNode]:
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkNode]:
         """The nodes, in the order in which they were added."""
 
     def __init__(
         self,
         *,
-        nodes: collections.abc.Iterable[global___NetworkNode] | None = ...,
-        next_page_token: builtins.str = ...,
+        nodes: _abc.Iterable[Global___NetworkNode] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["next_page_token", b"next_page_token", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListNodesResponse = ListNodesResponse
+Global___ListNodesResponse: _TypeAlias = ListNodesResponse  # noqa: Y015
 
-@typing.final
-class ListLinksRequest(google.protobuf.message.Message):
+@_typing.final
+class ListLinksRequest(_message.Message):
     """Request message for NetworkService.ListLinks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    page_size: builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of links to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListLinks response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        network: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListLinksRequest = ListLinksRequest
+Global___ListLinksRequest: _TypeAlias = ListLinksRequest  # noqa: Y015
 
-@typing.final
-class ListLinksResponse(google.protobuf.message.Message):
+@_typing.final
+class ListLinksResponse(_message.Message):
     """Response message for NetworkService.ListLinks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    LINKS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    LINKS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def links(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkLink]:
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkLink]:
         """The links on this page. Each undirected link is listed once."""
 
     def __init__(
         self,
         *,
-        links: collections.abc.Iterable[global___NetworkLink] | None = ...,
-        next_page_token: builtins.str = ...,
+        links: _abc.Iterable[Global___NetworkLink] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["links", b"links", "next_page_token", b"next_page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["links", b"links", "next_page_token", b"next_page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListLinksResponse = ListLinksResponse
+Global___ListLinksResponse: _TypeAlias = ListLinksResponse  # noqa: Y015
 
-@typing.final
-class AddNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class AddNodesRequest(_message.Message):
     """Request message for NetworkService.AddNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    REQUEST_ID_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    request_id: builtins.str
+    request_id: _builtins.str
     """Optional. A unique ID of at most 128 characters that makes the call safe to retry. If one of the network's last 100
     successful calls with an ID was the same request, the call returns that response and adds nothing.
     """
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NewNode]:
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NewNode]:
         """Required. The nodes to add, in order."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        nodes: collections.abc.Iterable[global___NewNode] | None = ...,
-        request_id: builtins.str = ...,
+        network: _builtins.str = ...,
+        nodes: _abc.Iterable[Global___NewNode] | None = ...,
+        request_id: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes", "request_id", b"request_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "nodes", b"nodes", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddNodesRequest = AddNodesRequest
+Global___AddNodesRequest: _TypeAlias = AddNodesRequest  # noqa: Y015
 
-@typing.final
-class AddNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class AddNodesResponse(_message.Message):
     """Response message for NetworkService.AddNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODES_FIELD_NUMBER: builtins.int
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkNode]:
+    NODES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkNode]:
         """The nodes that were added, in the same order as in the request."""
 
     def __init__(
         self,
         *,
-        nodes: collections.abc.Iterable[global___NetworkNode] | None = ...,
+        nodes: _abc.Iterable[Global___NetworkNode] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddNodesResponse = AddNodesResponse
+Global___AddNodesResponse: _TypeAlias = AddNodesResponse  # noqa: Y015
 
-@typing.final
-class RemoveNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class RemoveNodesRequest(_message.Message):
     """Request message for NetworkService.RemoveNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to remove."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        nodes: global___NodeSelection | None = ...,
+        network: _builtins.str = ...,
+        nodes: Global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RemoveNodesRequest = RemoveNodesRequest
+Global___RemoveNodesRequest: _TypeAlias = RemoveNodesRequest  # noqa: Y015
 
-@typing.final
-class RemoveNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class RemoveNodesResponse(_message.Message):
     """Response message for NetworkService.RemoveNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAMES_FIELD_NUMBER: builtins.int
-    @property
-    def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    NAMES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the nodes that this call removed."""
 
     def __init__(
         self,
         *,
-        names: collections.abc.Iterable[builtins.str] | None = ...,
+        names: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["names", b"names"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["names", b"names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RemoveNodesResponse = RemoveNodesResponse
+Global___RemoveNodesResponse: _TypeAlias = RemoveNodesResponse  # noqa: Y015
 
-@typing.final
-class CrashNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class CrashNodesRequest(_message.Message):
     """Request message for NetworkService.CrashNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to crash."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        nodes: global___NodeSelection | None = ...,
+        network: _builtins.str = ...,
+        nodes: Global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CrashNodesRequest = CrashNodesRequest
+Global___CrashNodesRequest: _TypeAlias = CrashNodesRequest  # noqa: Y015
 
-@typing.final
-class CrashNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class CrashNodesResponse(_message.Message):
     """Response message for NetworkService.CrashNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAMES_FIELD_NUMBER: builtins.int
-    @property
-    def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    NAMES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the nodes that this call stopped."""
 
     def __init__(
         self,
         *,
-        names: collections.abc.Iterable[builtins.str] | None = ...,
+        names: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["names", b"names"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["names", b"names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CrashNodesResponse = CrashNodesResponse
+Global___CrashNodesResponse: _TypeAlias = CrashNodesResponse  # noqa: Y015
 
-@typing.final
-class RestartNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class RestartNodesRequest(_message.Message):
     """Request message for NetworkService.RestartNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    MEMORY_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    MEMORY_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    memory: global___NodeMemory.ValueType
+    memory: Global___NodeMemory.ValueType
     """Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST on every engine."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to restart."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        nodes: global___NodeSelection | None = ...,
-        memory: global___NodeMemory.ValueType = ...,
+        network: _builtins.str = ...,
+        nodes: Global___NodeSelection | None = ...,
+        memory: Global___NodeMemory.ValueType = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["memory", b"memory", "network", b"network", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["memory", b"memory", "network", b"network", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RestartNodesRequest = RestartNodesRequest
+Global___RestartNodesRequest: _TypeAlias = RestartNodesRequest  # noqa: Y015
 
-@typing.final
-class RestartNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class RestartNodesResponse(_message.Message):
     """Response message for NetworkService.RestartNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODES_FIELD_NUMBER: builtins.int
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkNode]:
+    NODES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkNode]:
         """The selected nodes after the restart. A node's `ui_address` can change when the node restarts."""
 
     def __init__(
         self,
         *,
-        nodes: collections.abc.Iterable[global___NetworkNode] | None = ...,
+        nodes: _abc.Iterable[Global___NetworkNode] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RestartNodesResponse = RestartNodesResponse
+Global___RestartNodesResponse: _TypeAlias = RestartNodesResponse  # noqa: Y015
 
-@typing.final
-class PauseNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class PauseNodesRequest(_message.Message):
     """Request message for NetworkService.PauseNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to pause."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        nodes: global___NodeSelection | None = ...,
+        network: _builtins.str = ...,
+        nodes: Global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PauseNodesRequest = PauseNodesRequest
+Global___PauseNodesRequest: _TypeAlias = PauseNodesRequest  # noqa: Y015
 
-@typing.final
-class PauseNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class PauseNodesResponse(_message.Message):
     """Response message for NetworkService.PauseNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAMES_FIELD_NUMBER: builtins.int
-    @property
-    def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    NAMES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the nodes that this call paused."""
 
     def __init__(
         self,
         *,
-        names: collections.abc.Iterable[builtins.str] | None = ...,
+        names: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["names", b"names"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["names", b"names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PauseNodesResponse = PauseNodesResponse
+Global___PauseNodesResponse: _TypeAlias = PauseNodesResponse  # noqa: Y015
 
-@typing.final
-class ResumeNodesRequest(google.protobuf.message.Message):
+@_typing.final
+class ResumeNodesRequest(_message.Message):
     """Request message for NetworkService.ResumeNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to resume."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        nodes: global___NodeSelection | None = ...,
+        network: _builtins.str = ...,
+        nodes: Global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ResumeNodesRequest = ResumeNodesRequest
+Global___ResumeNodesRequest: _TypeAlias = ResumeNodesRequest  # noqa: Y015
 
-@typing.final
-class ResumeNodesResponse(google.protobuf.message.Message):
+@_typing.final
+class ResumeNodesResponse(_message.Message):
     """Response message for NetworkService.ResumeNodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAMES_FIELD_NUMBER: builtins.int
-    @property
-    def names(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    NAMES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def names(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the nodes that this call resumed."""
 
     def __init__(
         self,
         *,
-        names: collections.abc.Iterable[builtins.str] | None = ...,
+        names: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["names", b"names"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["names", b"names"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ResumeNodesResponse = ResumeNodesResponse
+Global___ResumeNodesResponse: _TypeAlias = ResumeNodesResponse  # noqa: Y015
 
-@typing.final
-class AddLinksRequest(google.protobuf.message.Message):
+@_typing.final
+class AddLinksRequest(_message.Message):
     """Request message for NetworkService.AddLinks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    LINKS_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def links(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkLink]:
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkLink]:
         """Required. The links to add. Links that already exist are ignored."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        links: collections.abc.Iterable[global___NetworkLink] | None = ...,
+        network: _builtins.str = ...,
+        links: _abc.Iterable[Global___NetworkLink] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["links", b"links", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["links", b"links", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddLinksRequest = AddLinksRequest
+Global___AddLinksRequest: _TypeAlias = AddLinksRequest  # noqa: Y015
 
-@typing.final
-class AddLinksResponse(google.protobuf.message.Message):
+@_typing.final
+class AddLinksResponse(_message.Message):
     """Response message for NetworkService.AddLinks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddLinksResponse = AddLinksResponse
+Global___AddLinksResponse: _TypeAlias = AddLinksResponse  # noqa: Y015
 
-@typing.final
-class RemoveLinksRequest(google.protobuf.message.Message):
+@_typing.final
+class RemoveLinksRequest(_message.Message):
     """Request message for NetworkService.RemoveLinks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    LINKS_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def links(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkLink]:
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkLink]:
         """Required. The links to remove."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        links: collections.abc.Iterable[global___NetworkLink] | None = ...,
+        network: _builtins.str = ...,
+        links: _abc.Iterable[Global___NetworkLink] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["links", b"links", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["links", b"links", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RemoveLinksRequest = RemoveLinksRequest
+Global___RemoveLinksRequest: _TypeAlias = RemoveLinksRequest  # noqa: Y015
 
-@typing.final
-class RemoveLinksResponse(google.protobuf.message.Message):
+@_typing.final
+class RemoveLinksResponse(_message.Message):
     """Response message for NetworkService.RemoveLinks."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RemoveLinksResponse = RemoveLinksResponse
+Global___RemoveLinksResponse: _TypeAlias = RemoveLinksResponse  # noqa: Y015
 
-@typing.final
-class MoveNodeRequest(google.protobuf.message.Message):
+@_typing.final
+class MoveNodeRequest(_message.Message):
     """Request message for NetworkService.MoveNode."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    X_FIELD_NUMBER: builtins.int
-    Y_FIELD_NUMBER: builtins.int
-    SPEED_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    X_FIELD_NUMBER: _builtins.int
+    Y_FIELD_NUMBER: _builtins.int
+    SPEED_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    node: builtins.str
+    node: _builtins.str
     """Required. The name of the node. A node also moves while it is down or paused. If the node is already traveling, it
     abandons that journey at its current position.
     """
-    x: builtins.float
+    x: _builtins.float
     """Optional. The first coordinate of the destination, in the unit of the radio range, from -10^12 to 10^12."""
-    y: builtins.float
+    y: _builtins.float
     """Optional. The second coordinate of the destination."""
-    speed: builtins.float
+    speed: _builtins.float
     """Optional. The distance that the node travels per second of network time, in a straight line. Its links are updated
     every 100 ms and on arrival, so a shorter contact can be missed. If 0, the node is placed at once.
     """
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        node: builtins.str = ...,
-        x: builtins.float = ...,
-        y: builtins.float = ...,
-        speed: builtins.float = ...,
+        network: _builtins.str = ...,
+        node: _builtins.str = ...,
+        x: _builtins.float = ...,
+        y: _builtins.float = ...,
+        speed: _builtins.float = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "node", b"node", "speed", b"speed", "x", b"x", "y", b"y"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "node", b"node", "speed", b"speed", "x", b"x", "y", b"y"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MoveNodeRequest = MoveNodeRequest
+Global___MoveNodeRequest: _TypeAlias = MoveNodeRequest  # noqa: Y015
 
-@typing.final
-class MoveNodeResponse(google.protobuf.message.Message):
+@_typing.final
+class MoveNodeResponse(_message.Message):
     """Response message for NetworkService.MoveNode."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DURATION_FIELD_NUMBER: builtins.int
-    @property
-    def duration(self) -> google.protobuf.duration_pb2.Duration:
+    DURATION_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration:
         """The network time until the node arrives. Zero if the node was placed at once."""
 
     def __init__(
         self,
         *,
-        duration: google.protobuf.duration_pb2.Duration | None = ...,
+        duration: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["duration", b"duration"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["duration", b"duration"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MoveNodeResponse = MoveNodeResponse
+Global___MoveNodeResponse: _TypeAlias = MoveNodeResponse  # noqa: Y015
 
-@typing.final
-class AddFaultsRequest(google.protobuf.message.Message):
+@_typing.final
+class AddFaultsRequest(_message.Message):
     """Request message for NetworkService.AddFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    FAULTS_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    FAULTS_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def faults(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Fault]:
+    @_builtins.property
+    def faults(self) -> _containers.RepeatedCompositeFieldContainer[Global___Fault]:
         """Required. The faults to inject. If any fault is invalid, no faults are injected. At most 1,000 faults can be active
         at once.
         """
@@ -2536,29 +2762,33 @@ class AddFaultsRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        faults: collections.abc.Iterable[global___Fault] | None = ...,
+        network: _builtins.str = ...,
+        faults: _abc.Iterable[Global___Fault] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["faults", b"faults", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["faults", b"faults", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddFaultsRequest = AddFaultsRequest
+Global___AddFaultsRequest: _TypeAlias = AddFaultsRequest  # noqa: Y015
 
-@typing.final
-class AddFaultsResponse(google.protobuf.message.Message):
+@_typing.final
+class AddFaultsResponse(_message.Message):
     """Response message for NetworkService.AddFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    IDS_FIELD_NUMBER: builtins.int
-    NOTES_FIELD_NUMBER: builtins.int
-    @property
-    def ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    IDS_FIELD_NUMBER: _builtins.int
+    NOTES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The IDs of the injected faults, in the same order as in the request. Pass these IDs to HealFaults to heal the
         faults.
         """
 
-    @property
-    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """A warning for each fault that has no effect on the network as it is now, for example because the selected nodes are
         not linked. Clients should show these notes to the user.
         """
@@ -2566,124 +2796,144 @@ class AddFaultsResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        ids: collections.abc.Iterable[builtins.str] | None = ...,
-        notes: collections.abc.Iterable[builtins.str] | None = ...,
+        ids: _abc.Iterable[_builtins.str] | None = ...,
+        notes: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["ids", b"ids", "notes", b"notes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ids", b"ids", "notes", b"notes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AddFaultsResponse = AddFaultsResponse
+Global___AddFaultsResponse: _TypeAlias = AddFaultsResponse  # noqa: Y015
 
-@typing.final
-class HealFaultsRequest(google.protobuf.message.Message):
+@_typing.final
+class HealFaultsRequest(_message.Message):
     """Request message for NetworkService.HealFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    IDS_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    IDS_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The IDs of the faults to heal. If empty, all active faults are healed."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        ids: collections.abc.Iterable[builtins.str] | None = ...,
+        network: _builtins.str = ...,
+        ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["ids", b"ids", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ids", b"ids", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___HealFaultsRequest = HealFaultsRequest
+Global___HealFaultsRequest: _TypeAlias = HealFaultsRequest  # noqa: Y015
 
-@typing.final
-class HealFaultsResponse(google.protobuf.message.Message):
+@_typing.final
+class HealFaultsResponse(_message.Message):
     """Response message for NetworkService.HealFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    IDS_FIELD_NUMBER: builtins.int
-    @property
-    def ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    IDS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The IDs of the faults that this call healed."""
 
     def __init__(
         self,
         *,
-        ids: collections.abc.Iterable[builtins.str] | None = ...,
+        ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["ids", b"ids"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ids", b"ids"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___HealFaultsResponse = HealFaultsResponse
+Global___HealFaultsResponse: _TypeAlias = HealFaultsResponse  # noqa: Y015
 
-@typing.final
-class ListFaultsRequest(google.protobuf.message.Message):
+@_typing.final
+class ListFaultsRequest(_message.Message):
     """Request message for NetworkService.ListFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    page_size: builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of faults to return. The default is 1,000, and values above 10,000 are reduced to
     10,000.
     """
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListFaults response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        network: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListFaultsRequest = ListFaultsRequest
+Global___ListFaultsRequest: _TypeAlias = ListFaultsRequest  # noqa: Y015
 
-@typing.final
-class ListFaultsResponse(google.protobuf.message.Message):
+@_typing.final
+class ListFaultsResponse(_message.Message):
     """Response message for NetworkService.ListFaults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FAULTS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    FAULTS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def faults(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Fault]:
+    @_builtins.property
+    def faults(self) -> _containers.RepeatedCompositeFieldContainer[Global___Fault]:
         """The active faults, in the order in which they were injected."""
 
     def __init__(
         self,
         *,
-        faults: collections.abc.Iterable[global___Fault] | None = ...,
-        next_page_token: builtins.str = ...,
+        faults: _abc.Iterable[Global___Fault] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["faults", b"faults", "next_page_token", b"next_page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["faults", b"faults", "next_page_token", b"next_page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListFaultsResponse = ListFaultsResponse
+Global___ListFaultsResponse: _TypeAlias = ListFaultsResponse  # noqa: Y015
 
-@typing.final
-class PublishAction(google.protobuf.message.Message):
+@_typing.final
+class PublishAction(_message.Message):
     """A timeline action that publishes a message from a node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    REQUEST_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    REQUEST_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """Required. The name of the node that publishes the message."""
-    text: builtins.str
+    text: _builtins.str
     """Required. The message payload, 1 to 8,192 bytes of UTF-8."""
-    @property
-    def request(self) -> global___RecordedRequest:
+    @_builtins.property
+    def request(self) -> Global___RecordedRequest:
         """Optional. The request that published the message, if it had a `request_id`. GetReplay sets this field. It is allowed
         only with `defer_validation`, in an emulated network.
         """
@@ -2691,56 +2941,63 @@ class PublishAction(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        text: builtins.str = ...,
-        request: global___RecordedRequest | None = ...,
+        node: _builtins.str = ...,
+        text: _builtins.str = ...,
+        request: Global___RecordedRequest | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["request", b"request"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["node", b"node", "request", b"request", "text", b"text"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["request", b"request"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["node", b"node", "request", b"request", "text", b"text"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PublishAction = PublishAction
+Global___PublishAction: _TypeAlias = PublishAction  # noqa: Y015
 
-@typing.final
-class RecordedRequest(google.protobuf.message.Message):
+@_typing.final
+class RecordedRequest(_message.Message):
     """What a node has sent and stored about a SendMessage or BatchSendMessages request in order to recognize its retries. A
     replay needs these values to reproduce the node's packets and disk writes.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REQUEST_ID_FIELD_NUMBER: builtins.int
-    INDEX_FIELD_NUMBER: builtins.int
-    COUNT_FIELD_NUMBER: builtins.int
-    FINGERPRINT_FIELD_NUMBER: builtins.int
-    request_id: builtins.str
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    INDEX_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    FINGERPRINT_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.str
     """Required. The `request_id` of the request."""
-    index: builtins.int
+    index: _builtins.int
     """Optional. The index of the message in the request, which must be less than `count`."""
-    count: builtins.int
+    count: _builtins.int
     """Required. The number of messages in the request."""
-    fingerprint: builtins.int
+    fingerprint: _builtins.int
     """Optional. An opaque hash of the request's messages."""
     def __init__(
         self,
         *,
-        request_id: builtins.str = ...,
-        index: builtins.int = ...,
-        count: builtins.int = ...,
-        fingerprint: builtins.int = ...,
+        request_id: _builtins.str = ...,
+        index: _builtins.int = ...,
+        count: _builtins.int = ...,
+        fingerprint: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["count", b"count", "fingerprint", b"fingerprint", "index", b"index", "request_id", b"request_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "fingerprint", b"fingerprint", "index", b"index", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RecordedRequest = RecordedRequest
+Global___RecordedRequest: _TypeAlias = RecordedRequest  # noqa: Y015
 
-@typing.final
-class HealAction(google.protobuf.message.Message):
+@_typing.final
+class HealAction(_message.Message):
     """A timeline action that heals faults."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    IDS_FIELD_NUMBER: builtins.int
-    @property
-    def ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    IDS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The IDs of the faults to heal. If empty, the action heals the faults of its timeline and those that were
         active when the timeline was submitted. With `defer_validation`, it heals all active faults.
         """
@@ -2748,172 +3005,186 @@ class HealAction(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        ids: collections.abc.Iterable[builtins.str] | None = ...,
+        ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["ids", b"ids"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ids", b"ids"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___HealAction = HealAction
+Global___HealAction: _TypeAlias = HealAction  # noqa: Y015
 
-@typing.final
-class RestartAction(google.protobuf.message.Message):
+@_typing.final
+class RestartAction(_message.Message):
     """A timeline action that restarts crashed nodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODES_FIELD_NUMBER: builtins.int
-    MEMORY_FIELD_NUMBER: builtins.int
-    memory: global___NodeMemory.ValueType
+    NODES_FIELD_NUMBER: _builtins.int
+    MEMORY_FIELD_NUMBER: _builtins.int
+    memory: Global___NodeMemory.ValueType
     """Optional. Whether the nodes keep their in-memory state. Unlike in RestartNodes, the default is NODE_MEMORY_KEPT."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to restart."""
 
     def __init__(
         self,
         *,
-        nodes: global___NodeSelection | None = ...,
-        memory: global___NodeMemory.ValueType = ...,
+        nodes: Global___NodeSelection | None = ...,
+        memory: Global___NodeMemory.ValueType = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["memory", b"memory", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["memory", b"memory", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RestartAction = RestartAction
+Global___RestartAction: _TypeAlias = RestartAction  # noqa: Y015
 
-@typing.final
-class TimelineEntry(google.protobuf.message.Message):
+@_typing.final
+class TimelineEntry(_message.Message):
     """An action and the time at which it is scheduled to run."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    AT_FIELD_NUMBER: builtins.int
-    FAULT_FIELD_NUMBER: builtins.int
-    HEAL_FIELD_NUMBER: builtins.int
-    CRASH_FIELD_NUMBER: builtins.int
-    RESTART_FIELD_NUMBER: builtins.int
-    PAUSE_FIELD_NUMBER: builtins.int
-    RESUME_FIELD_NUMBER: builtins.int
-    ADD_FIELD_NUMBER: builtins.int
-    REMOVE_FIELD_NUMBER: builtins.int
-    LINK_FIELD_NUMBER: builtins.int
-    UNLINK_FIELD_NUMBER: builtins.int
-    PUBLISH_FIELD_NUMBER: builtins.int
-    SETTLE_FIELD_NUMBER: builtins.int
-    settle: builtins.bool
+    AT_FIELD_NUMBER: _builtins.int
+    FAULT_FIELD_NUMBER: _builtins.int
+    HEAL_FIELD_NUMBER: _builtins.int
+    CRASH_FIELD_NUMBER: _builtins.int
+    RESTART_FIELD_NUMBER: _builtins.int
+    PAUSE_FIELD_NUMBER: _builtins.int
+    RESUME_FIELD_NUMBER: _builtins.int
+    ADD_FIELD_NUMBER: _builtins.int
+    REMOVE_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    UNLINK_FIELD_NUMBER: _builtins.int
+    PUBLISH_FIELD_NUMBER: _builtins.int
+    SETTLE_FIELD_NUMBER: _builtins.int
+    settle: _builtins.bool
     """Processes all events that are due at the current instant before the next entry runs. Replays use this action to
     preserve the order of commands that have the same timestamp. Requires `defer_validation`.
     """
-    @property
-    def at(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def at(self) -> _duration_pb2.Duration:
         """Optional. The time at which the action runs, relative to the RunTimeline call. The default is 0."""
 
-    @property
-    def fault(self) -> global___Fault:
+    @_builtins.property
+    def fault(self) -> Global___Fault:
         """Injects a fault."""
 
-    @property
-    def heal(self) -> global___HealAction:
+    @_builtins.property
+    def heal(self) -> Global___HealAction:
         """Heals active faults."""
 
-    @property
-    def crash(self) -> global___NodeSelection:
+    @_builtins.property
+    def crash(self) -> Global___NodeSelection:
         """Crashes the selected nodes."""
 
-    @property
-    def restart(self) -> global___RestartAction:
+    @_builtins.property
+    def restart(self) -> Global___RestartAction:
         """Restarts crashed nodes."""
 
-    @property
-    def pause(self) -> global___NodeSelection:
+    @_builtins.property
+    def pause(self) -> Global___NodeSelection:
         """Pauses the selected nodes."""
 
-    @property
-    def resume(self) -> global___NodeSelection:
+    @_builtins.property
+    def resume(self) -> Global___NodeSelection:
         """Resumes the selected nodes after a pause."""
 
-    @property
-    def add(self) -> global___NewNode:
+    @_builtins.property
+    def add(self) -> Global___NewNode:
         """Adds a node to the network. The node must have a name and cannot specify an external program."""
 
-    @property
-    def remove(self) -> global___NodeSelection:
+    @_builtins.property
+    def remove(self) -> Global___NodeSelection:
         """Permanently removes the selected nodes."""
 
-    @property
-    def link(self) -> global___NetworkLink:
+    @_builtins.property
+    def link(self) -> Global___NetworkLink:
         """Adds a link between two nodes."""
 
-    @property
-    def unlink(self) -> global___NetworkLink:
+    @_builtins.property
+    def unlink(self) -> Global___NetworkLink:
         """Removes the link between two nodes."""
 
-    @property
-    def publish(self) -> global___PublishAction:
+    @_builtins.property
+    def publish(self) -> Global___PublishAction:
         """Publishes a message from a node."""
 
     def __init__(
         self,
         *,
-        at: google.protobuf.duration_pb2.Duration | None = ...,
-        fault: global___Fault | None = ...,
-        heal: global___HealAction | None = ...,
-        crash: global___NodeSelection | None = ...,
-        restart: global___RestartAction | None = ...,
-        pause: global___NodeSelection | None = ...,
-        resume: global___NodeSelection | None = ...,
-        add: global___NewNode | None = ...,
-        remove: global___NodeSelection | None = ...,
-        link: global___NetworkLink | None = ...,
-        unlink: global___NetworkLink | None = ...,
-        publish: global___PublishAction | None = ...,
-        settle: builtins.bool = ...,
+        at: _duration_pb2.Duration | None = ...,
+        fault: Global___Fault | None = ...,
+        heal: Global___HealAction | None = ...,
+        crash: Global___NodeSelection | None = ...,
+        restart: Global___RestartAction | None = ...,
+        pause: Global___NodeSelection | None = ...,
+        resume: Global___NodeSelection | None = ...,
+        add: Global___NewNode | None = ...,
+        remove: Global___NodeSelection | None = ...,
+        link: Global___NetworkLink | None = ...,
+        unlink: Global___NetworkLink | None = ...,
+        publish: Global___PublishAction | None = ...,
+        settle: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["action", b"action"]) -> typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_action: _TypeAlias = _typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle"]  # noqa: Y015
+    _WhichOneofArgType_action: _TypeAlias = _typing.Literal["action", b"action"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_action) -> _WhichOneofReturnType_action | None: ...
 
-global___TimelineEntry = TimelineEntry
+Global___TimelineEntry: _TypeAlias = TimelineEntry  # noqa: Y015
 
-@typing.final
-class RunTimelineRequest(google.protobuf.message.Message):
+@_typing.final
+class RunTimelineRequest(_message.Message):
     """Request message for NetworkService.RunTimeline."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    ENTRIES_FIELD_NUMBER: builtins.int
-    DEFER_VALIDATION_FIELD_NUMBER: builtins.int
-    RANDOM_FAULTS_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    ENTRIES_FIELD_NUMBER: _builtins.int
+    DEFER_VALIDATION_FIELD_NUMBER: _builtins.int
+    RANDOM_FAULTS_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    defer_validation: builtins.bool
+    defer_validation: _builtins.bool
     """Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
     reported in `Network.failure`. Set this field when running a replay. It has no effect on `random_faults`.
     """
-    @property
-    def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
+    @_builtins.property
+    def entries(self) -> _containers.RepeatedCompositeFieldContainer[Global___TimelineEntry]:
         """The actions to schedule, in any order. Required unless `random_faults` is set. If `defer_validation` is set, entries
         with the same time run in the order given.
         """
 
-    @property
-    def random_faults(self) -> global___RandomFaults:
+    @_builtins.property
+    def random_faults(self) -> Global___RandomFaults:
         """Optional. Schedules faults that are drawn from the network's seed. Cannot be combined with `entries`."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        entries: collections.abc.Iterable[global___TimelineEntry] | None = ...,
-        defer_validation: builtins.bool = ...,
-        random_faults: global___RandomFaults | None = ...,
+        network: _builtins.str = ...,
+        entries: _abc.Iterable[Global___TimelineEntry] | None = ...,
+        defer_validation: _builtins.bool = ...,
+        random_faults: Global___RandomFaults | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["random_faults", b"random_faults"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network", "random_faults", b"random_faults"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["random_faults", b"random_faults"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network", "random_faults", b"random_faults"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RunTimelineRequest = RunTimelineRequest
+Global___RunTimelineRequest: _TypeAlias = RunTimelineRequest  # noqa: Y015
 
-@typing.final
-class RandomFaults(google.protobuf.message.Message):
+@_typing.final
+class RandomFaults(_message.Message):
     """A schedule of random faults, which starts immediately.
 
     Each schedule uses a random subset of the allowed kinds. The faults can overlap. They last at least 1 ms, and at
@@ -2931,23 +3202,23 @@ class RandomFaults(google.protobuf.message.Message):
     restart.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DURATION_FIELD_NUMBER: builtins.int
-    KINDS_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    @property
-    def duration(self) -> google.protobuf.duration_pb2.Duration:
+    DURATION_FIELD_NUMBER: _builtins.int
+    KINDS_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration:
         """Required. The network time after which all of these faults are healed and their nodes run again. At least 1 ms."""
 
-    @property
-    def kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def kinds(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. The allowed kinds: `partition`, `crash`, `pause`, `loss`, `duplication` and `delay`. If empty, all kinds
         are allowed. A crashed node restarts with NODE_MEMORY_LOST.
         """
 
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Optional. The nodes that can crash or pause, and whose links can lose, duplicate or delay datagrams. A partition
         separates at least one of these nodes, and other nodes can be on either side. The default is all current nodes.
         """
@@ -2955,29 +3226,32 @@ class RandomFaults(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        duration: google.protobuf.duration_pb2.Duration | None = ...,
-        kinds: collections.abc.Iterable[builtins.str] | None = ...,
-        nodes: global___NodeSelection | None = ...,
+        duration: _duration_pb2.Duration | None = ...,
+        kinds: _abc.Iterable[_builtins.str] | None = ...,
+        nodes: Global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["duration", b"duration", "nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["duration", b"duration", "kinds", b"kinds", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration", "nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration", "kinds", b"kinds", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RandomFaults = RandomFaults
+Global___RandomFaults: _TypeAlias = RandomFaults  # noqa: Y015
 
-@typing.final
-class RunTimelineResponse(google.protobuf.message.Message):
+@_typing.final
+class RunTimelineResponse(_message.Message):
     """Response message for NetworkService.RunTimeline."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    END_TIME_FIELD_NUMBER: builtins.int
-    NOTES_FIELD_NUMBER: builtins.int
-    @property
-    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+    END_TIME_FIELD_NUMBER: _builtins.int
+    NOTES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def end_time(self) -> _duration_pb2.Duration:
         """The network time at which the last action is due, or at which the random faults end."""
 
-    @property
-    def notes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """A warning for each scheduled fault that will have no effect, for example because the selected nodes are not linked.
         Clients should show these notes to the user.
         """
@@ -2985,88 +3259,102 @@ class RunTimelineResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        end_time: google.protobuf.duration_pb2.Duration | None = ...,
-        notes: collections.abc.Iterable[builtins.str] | None = ...,
+        end_time: _duration_pb2.Duration | None = ...,
+        notes: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["end_time", b"end_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["end_time", b"end_time", "notes", b"notes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["end_time", b"end_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["end_time", b"end_time", "notes", b"notes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RunTimelineResponse = RunTimelineResponse
+Global___RunTimelineResponse: _TypeAlias = RunTimelineResponse  # noqa: Y015
 
-@typing.final
-class AdvanceRequest(google.protobuf.message.Message):
+@_typing.final
+class AdvanceRequest(_message.Message):
     """Request message for NetworkService.Advance."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    DURATION_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    DURATION_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def duration(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration:
         """Required. The amount of time by which to advance the network. Must not be negative."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        duration: google.protobuf.duration_pb2.Duration | None = ...,
+        network: _builtins.str = ...,
+        duration: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["duration", b"duration"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["duration", b"duration", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AdvanceRequest = AdvanceRequest
+Global___AdvanceRequest: _TypeAlias = AdvanceRequest  # noqa: Y015
 
-@typing.final
-class AdvanceResponse(google.protobuf.message.Message):
+@_typing.final
+class AdvanceResponse(_message.Message):
     """Response message for NetworkService.Advance."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TIME_FIELD_NUMBER: builtins.int
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    TIME_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time when the call returned."""
 
     def __init__(
         self,
         *,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
+        time: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AdvanceResponse = AdvanceResponse
+Global___AdvanceResponse: _TypeAlias = AdvanceResponse  # noqa: Y015
 
-@typing.final
-class ConvergedCondition(google.protobuf.message.Message):
+@_typing.final
+class ConvergedCondition(_message.Message):
     """A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors. With
     membership, every node that is up must also list as alive exactly the members that it can reach.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ConvergedCondition = ConvergedCondition
+Global___ConvergedCondition: _TypeAlias = ConvergedCondition  # noqa: Y015
 
-@typing.final
-class DeliveredCondition(google.protobuf.message.Message):
+@_typing.final
+class DeliveredCondition(_message.Message):
     """A condition that is met when specific rumors have been delivered to a set of nodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODES_FIELD_NUMBER: builtins.int
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    @property
-    def nodes(self) -> global___NodeSelection:
+    NODES_FIELD_NUMBER: _builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Optional. The nodes that must receive the rumors. If unset, all running nodes must receive them."""
 
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.VersionVectorEntry]:
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[_node_pb2.VersionVectorEntry]:
         """Required. The rumors to wait for. For each entry, the nodes must have every rumor from `origin` up to `last_id`,
         which must be at least 1. An entry without an epoch refers to the epoch in which `origin` last published a message.
         The limit is 131,072 entries.
@@ -3075,194 +3363,211 @@ class DeliveredCondition(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        nodes: global___NodeSelection | None = ...,
-        version_vector: collections.abc.Iterable[peerster.v1.node_pb2.VersionVectorEntry] | None = ...,
+        nodes: Global___NodeSelection | None = ...,
+        version_vector: _abc.Iterable[_node_pb2.VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["nodes", b"nodes", "version_vector", b"version_vector"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes", "version_vector", b"version_vector"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DeliveredCondition = DeliveredCondition
+Global___DeliveredCondition: _TypeAlias = DeliveredCondition  # noqa: Y015
 
-@typing.final
-class EventCondition(google.protobuf.message.Message):
+@_typing.final
+class EventCondition(_message.Message):
     """A condition that is met when a given number of matching events have occurred."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FILTER_FIELD_NUMBER: builtins.int
-    COUNT_FIELD_NUMBER: builtins.int
-    count: builtins.int
+    FILTER_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    count: _builtins.int
     """Optional. The number of matching events to wait for. The default is 1."""
-    @property
-    def filter(self) -> global___NetworkEventFilter:
+    @_builtins.property
+    def filter(self) -> Global___NetworkEventFilter:
         """Optional. The events to count. If unset, all events except trace events are counted."""
 
     def __init__(
         self,
         *,
-        filter: global___NetworkEventFilter | None = ...,
-        count: builtins.int = ...,
+        filter: Global___NetworkEventFilter | None = ...,
+        count: _builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["filter", b"filter"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["count", b"count", "filter", b"filter"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["filter", b"filter"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "filter", b"filter"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___EventCondition = EventCondition
+Global___EventCondition: _TypeAlias = EventCondition  # noqa: Y015
 
-@typing.final
-class RunUntilRequest(google.protobuf.message.Message):
+@_typing.final
+class RunUntilRequest(_message.Message):
     """Request message for NetworkService.RunUntil."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    CONVERGED_FIELD_NUMBER: builtins.int
-    DELIVERED_FIELD_NUMBER: builtins.int
-    EVENT_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    CONVERGED_FIELD_NUMBER: _builtins.int
+    DELIVERED_FIELD_NUMBER: _builtins.int
+    EVENT_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def converged(self) -> global___ConvergedCondition:
+    @_builtins.property
+    def converged(self) -> Global___ConvergedCondition:
         """Waits until the network has converged, as defined by AwaitConverged."""
 
-    @property
-    def delivered(self) -> global___DeliveredCondition:
+    @_builtins.property
+    def delivered(self) -> Global___DeliveredCondition:
         """Waits until specific rumors have been delivered to a set of nodes."""
 
-    @property
-    def event(self) -> global___EventCondition:
+    @_builtins.property
+    def event(self) -> Global___EventCondition:
         """Waits for matching events. Only events that occur after the call starts are counted."""
 
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum time to run, in network time. The default is 1 hour."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        converged: global___ConvergedCondition | None = ...,
-        delivered: global___DeliveredCondition | None = ...,
-        event: global___EventCondition | None = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        network: _builtins.str = ...,
+        converged: Global___ConvergedCondition | None = ...,
+        delivered: Global___DeliveredCondition | None = ...,
+        event: Global___EventCondition | None = ...,
+        timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["condition", b"condition", "converged", b"converged", "delivered", b"delivered", "event", b"event", "timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["condition", b"condition", "converged", b"converged", "delivered", b"delivered", "event", b"event", "network", b"network", "timeout", b"timeout"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["condition", b"condition"]) -> typing.Literal["converged", "delivered", "event"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["condition", b"condition", "converged", b"converged", "delivered", b"delivered", "event", b"event", "timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["condition", b"condition", "converged", b"converged", "delivered", b"delivered", "event", b"event", "network", b"network", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_condition: _TypeAlias = _typing.Literal["converged", "delivered", "event"]  # noqa: Y015
+    _WhichOneofArgType_condition: _TypeAlias = _typing.Literal["condition", b"condition"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_condition) -> _WhichOneofReturnType_condition | None: ...
 
-global___RunUntilRequest = RunUntilRequest
+Global___RunUntilRequest: _TypeAlias = RunUntilRequest  # noqa: Y015
 
-@typing.final
-class RunUntilResponse(google.protobuf.message.Message):
+@_typing.final
+class RunUntilResponse(_message.Message):
     """Response message for NetworkService.RunUntil."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    CONDITION_MET_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    condition_met: builtins.bool
+    CONDITION_MET_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    condition_met: _builtins.bool
     """True if the condition was met, or false if the timeout expired first."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time when the call returned."""
 
     def __init__(
         self,
         *,
-        condition_met: builtins.bool = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
+        condition_met: _builtins.bool = ...,
+        time: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["condition_met", b"condition_met", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["condition_met", b"condition_met", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RunUntilResponse = RunUntilResponse
+Global___RunUntilResponse: _TypeAlias = RunUntilResponse  # noqa: Y015
 
-@typing.final
-class RunEventLoopRequest(google.protobuf.message.Message):
+@_typing.final
+class RunEventLoopRequest(_message.Message):
     """Request message for NetworkService.RunEventLoop."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    CONSUMED_EVENT_COUNT_FIELD_NUMBER: builtins.int
-    NEW_TIMERS_FIELD_NUMBER: builtins.int
-    CANCELED_TIMER_IDS_FIELD_NUMBER: builtins.int
-    OUTPUTS_FIELD_NUMBER: builtins.int
-    OPEN_FIELD_NUMBER: builtins.int
-    START_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
-    CALL_FIELD_NUMBER: builtins.int
-    INTERRUPT_FIELD_NUMBER: builtins.int
-    consumed_event_count: builtins.int
+    CONSUMED_EVENT_COUNT_FIELD_NUMBER: _builtins.int
+    NEW_TIMERS_FIELD_NUMBER: _builtins.int
+    CANCELED_TIMER_IDS_FIELD_NUMBER: _builtins.int
+    OUTPUTS_FIELD_NUMBER: _builtins.int
+    OPEN_FIELD_NUMBER: _builtins.int
+    START_FIELD_NUMBER: _builtins.int
+    NEXT_FIELD_NUMBER: _builtins.int
+    CALL_FIELD_NUMBER: _builtins.int
+    INTERRUPT_FIELD_NUMBER: _builtins.int
+    consumed_event_count: _builtins.int
     """Optional. The number of events that the client has taken from the front of its batch since its previous request.
     The server offers all other events again, so a client can discard its batch at any time.
     """
-    interrupt: builtins.bool
+    interrupt: _builtins.bool
     """Makes the pending `next` request respond without waiting any longer. If none is pending, the next one is affected.
     This is the only action that takes effect before the previous response is sent. All other fields must be unset.
     """
-    @property
-    def new_timers(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___LoopTimer]:
+    @_builtins.property
+    def new_timers(self) -> _containers.RepeatedCompositeFieldContainer[Global___LoopTimer]:
         """Optional. The timers that were created since the previous request."""
 
-    @property
-    def canceled_timer_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+    @_builtins.property
+    def canceled_timer_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]:
         """Optional. The timers that were canceled since the previous request. The client must ignore any further event for
         these timers.
         """
 
-    @property
-    def outputs(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___HandlerOutput]:
+    @_builtins.property
+    def outputs(self) -> _containers.RepeatedCompositeFieldContainer[Global___HandlerOutput]:
         """Optional. The best-effort sends, log lines and errors of the handlers since the previous request, in order. The
         server applies them at the current network time, before the action.
         """
 
-    @property
-    def open(self) -> global___OpenLoop:
+    @_builtins.property
+    def open(self) -> Global___OpenLoop:
         """Creates the loop. Required in the first request, and invalid in all others."""
 
-    @property
-    def start(self) -> global___StartApplications:
+    @_builtins.property
+    def start(self) -> Global___StartApplications:
         """Selects nodes to run an application on."""
 
-    @property
-    def next(self) -> global___NextEvents:
+    @_builtins.property
+    def next(self) -> Global___NextEvents:
         """Requests a new batch of events."""
 
-    @property
-    def call(self) -> global___HandlerCall:
+    @_builtins.property
+    def call(self) -> Global___HandlerCall:
         """Makes an API call on behalf of the running handler."""
 
     def __init__(
         self,
         *,
-        consumed_event_count: builtins.int = ...,
-        new_timers: collections.abc.Iterable[global___LoopTimer] | None = ...,
-        canceled_timer_ids: collections.abc.Iterable[builtins.int] | None = ...,
-        outputs: collections.abc.Iterable[global___HandlerOutput] | None = ...,
-        open: global___OpenLoop | None = ...,
-        start: global___StartApplications | None = ...,
-        next: global___NextEvents | None = ...,
-        call: global___HandlerCall | None = ...,
-        interrupt: builtins.bool = ...,
+        consumed_event_count: _builtins.int = ...,
+        new_timers: _abc.Iterable[Global___LoopTimer] | None = ...,
+        canceled_timer_ids: _abc.Iterable[_builtins.int] | None = ...,
+        outputs: _abc.Iterable[Global___HandlerOutput] | None = ...,
+        open: Global___OpenLoop | None = ...,
+        start: Global___StartApplications | None = ...,
+        next: Global___NextEvents | None = ...,
+        call: Global___HandlerCall | None = ...,
+        interrupt: _builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["action", b"action", "call", b"call", "interrupt", b"interrupt", "next", b"next", "open", b"open", "start", b"start"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["action", b"action", "call", b"call", "canceled_timer_ids", b"canceled_timer_ids", "consumed_event_count", b"consumed_event_count", "interrupt", b"interrupt", "new_timers", b"new_timers", "next", b"next", "open", b"open", "outputs", b"outputs", "start", b"start"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["action", b"action"]) -> typing.Literal["open", "start", "next", "call", "interrupt"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "call", b"call", "interrupt", b"interrupt", "next", b"next", "open", b"open", "start", b"start"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "call", b"call", "canceled_timer_ids", b"canceled_timer_ids", "consumed_event_count", b"consumed_event_count", "interrupt", b"interrupt", "new_timers", b"new_timers", "next", b"next", "open", b"open", "outputs", b"outputs", "start", b"start"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_action: _TypeAlias = _typing.Literal["open", "start", "next", "call", "interrupt"]  # noqa: Y015
+    _WhichOneofArgType_action: _TypeAlias = _typing.Literal["action", b"action"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_action) -> _WhichOneofReturnType_action | None: ...
 
-global___RunEventLoopRequest = RunEventLoopRequest
+Global___RunEventLoopRequest: _TypeAlias = RunEventLoopRequest  # noqa: Y015
 
-@typing.final
-class OpenLoop(google.protobuf.message.Message):
+@_typing.final
+class OpenLoop(_message.Message):
     """The options of an event loop."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    CLOCK_SKEW_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    CLOCK_SKEW_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def clock_skew(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def clock_skew(self) -> _duration_pb2.Duration:
         """Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
         is drawn from the seed, and stays the same when the node restarts.
         """
@@ -3270,26 +3575,29 @@ class OpenLoop(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        clock_skew: google.protobuf.duration_pb2.Duration | None = ...,
+        network: _builtins.str = ...,
+        clock_skew: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["clock_skew", b"clock_skew"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["clock_skew", b"clock_skew", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["clock_skew", b"clock_skew"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["clock_skew", b"clock_skew", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___OpenLoop = OpenLoop
+Global___OpenLoop: _TypeAlias = OpenLoop  # noqa: Y015
 
-@typing.final
-class StartApplications(google.protobuf.message.Message):
+@_typing.final
+class StartApplications(_message.Message):
     """The nodes that run one application. Each node produces a `started` event whenever it comes up."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FACTORY_ID_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    factory_id: builtins.int
+    FACTORY_ID_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    factory_id: _builtins.int
     """Required. The client's ID for the function that creates the application."""
-    @property
-    def nodes(self) -> global___NodeSelection:
+    @_builtins.property
+    def nodes(self) -> Global___NodeSelection:
         """Required. The nodes, which must not run an application of this loop yet. `all` and glob patterns also select nodes
         that are added later.
         """
@@ -3297,42 +3605,45 @@ class StartApplications(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        factory_id: builtins.int = ...,
-        nodes: global___NodeSelection | None = ...,
+        factory_id: _builtins.int = ...,
+        nodes: Global___NodeSelection | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["factory_id", b"factory_id", "nodes", b"nodes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["factory_id", b"factory_id", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___StartApplications = StartApplications
+Global___StartApplications: _TypeAlias = StartApplications  # noqa: Y015
 
-@typing.final
-class NextEvents(google.protobuf.message.Message):
+@_typing.final
+class NextEvents(_message.Message):
     """A request for a batch of events."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    WAIT_FIELD_NUMBER: builtins.int
-    DEADLINE_FIELD_NUMBER: builtins.int
-    HAS_CONDITION_FIELD_NUMBER: builtins.int
-    CONDITION_READ_CLOCK_FIELD_NUMBER: builtins.int
-    CANCELED_CALL_TASK_IDS_FIELD_NUMBER: builtins.int
-    wait: builtins.bool
+    WAIT_FIELD_NUMBER: _builtins.int
+    DEADLINE_FIELD_NUMBER: _builtins.int
+    HAS_CONDITION_FIELD_NUMBER: _builtins.int
+    CONDITION_READ_CLOCK_FIELD_NUMBER: _builtins.int
+    CANCELED_CALL_TASK_IDS_FIELD_NUMBER: _builtins.int
+    wait: _builtins.bool
     """Optional. If true, the network runs until an event is ready. If false, the batch contains only starts, stops and the
     rest of the current round. A run begins with such a request, so that it checks its condition before time passes.
     """
-    has_condition: builtins.bool
+    has_condition: _builtins.bool
     """Optional. True if the run has a condition. The server then waits at most 100 ms if the condition can change without
     an event: in real time, if `condition_read_clock` is set, or if the network has received another API call since the
     previous response.
     """
-    condition_read_clock: builtins.bool
+    condition_read_clock: _builtins.bool
     """Optional. True if the latest evaluation of the condition has read the clock."""
-    @property
-    def deadline(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def deadline(self) -> _duration_pb2.Duration:
         """Optional. The network time at which the run ends. Events at exactly this time still belong to the run."""
 
-    @property
-    def canceled_call_task_ids(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.int]:
+    @_builtins.property
+    def canceled_call_task_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.int]:
         """Optional. The suspended tasks whose call the client has canceled, for example because the call polls for a watch that
         is now closed. Each call ends with CANCELLED before the network runs. A call that has already ended keeps its result.
         """
@@ -3340,445 +3651,489 @@ class NextEvents(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        wait: builtins.bool = ...,
-        deadline: google.protobuf.duration_pb2.Duration | None = ...,
-        has_condition: builtins.bool = ...,
-        condition_read_clock: builtins.bool = ...,
-        canceled_call_task_ids: collections.abc.Iterable[builtins.int] | None = ...,
+        wait: _builtins.bool = ...,
+        deadline: _duration_pb2.Duration | None = ...,
+        has_condition: _builtins.bool = ...,
+        condition_read_clock: _builtins.bool = ...,
+        canceled_call_task_ids: _abc.Iterable[_builtins.int] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["deadline", b"deadline"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["canceled_call_task_ids", b"canceled_call_task_ids", "condition_read_clock", b"condition_read_clock", "deadline", b"deadline", "has_condition", b"has_condition", "wait", b"wait"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["deadline", b"deadline"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["canceled_call_task_ids", b"canceled_call_task_ids", "condition_read_clock", b"condition_read_clock", "deadline", b"deadline", "has_condition", b"has_condition", "wait", b"wait"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NextEvents = NextEvents
+Global___NextEvents: _TypeAlias = NextEvents  # noqa: Y015
 
-@typing.final
-class LoopTimer(google.protobuf.message.Message):
+@_typing.final
+class LoopTimer(_message.Message):
     """A timer of an event loop."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ID_FIELD_NUMBER: builtins.int
-    TASK_ID_FIELD_NUMBER: builtins.int
-    DUE_TIME_FIELD_NUMBER: builtins.int
-    INTERVAL_FIELD_NUMBER: builtins.int
-    HANDLER_FIELD_NUMBER: builtins.int
-    id: builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    DUE_TIME_FIELD_NUMBER: _builtins.int
+    INTERVAL_FIELD_NUMBER: _builtins.int
+    HANDLER_FIELD_NUMBER: _builtins.int
+    id: _builtins.int
     """Required. The client's ID for the timer. Timers that are due at the same time fire in ascending order of their IDs."""
-    task_id: builtins.int
+    task_id: _builtins.int
     """Optional. The application that owns the timer. If 0, the timer is a task of its own."""
-    handler: builtins.str
+    handler: _builtins.str
     """Optional. A description of the timer's callback for error messages, such as "the timer tick of n1"."""
-    @property
-    def due_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def due_time(self) -> _duration_pb2.Duration:
         """Required. The network time of the first event."""
 
-    @property
-    def interval(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def interval(self) -> _duration_pb2.Duration:
         """Optional. The interval of a periodic timer. Missed events are combined into one event."""
 
     def __init__(
         self,
         *,
-        id: builtins.int = ...,
-        task_id: builtins.int = ...,
-        due_time: google.protobuf.duration_pb2.Duration | None = ...,
-        interval: google.protobuf.duration_pb2.Duration | None = ...,
-        handler: builtins.str = ...,
+        id: _builtins.int = ...,
+        task_id: _builtins.int = ...,
+        due_time: _duration_pb2.Duration | None = ...,
+        interval: _duration_pb2.Duration | None = ...,
+        handler: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["due_time", b"due_time", "interval", b"interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["due_time", b"due_time", "handler", b"handler", "id", b"id", "interval", b"interval", "task_id", b"task_id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["due_time", b"due_time", "interval", b"interval"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["due_time", b"due_time", "handler", b"handler", "id", b"id", "interval", b"interval", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LoopTimer = LoopTimer
+Global___LoopTimer: _TypeAlias = LoopTimer  # noqa: Y015
 
-@typing.final
-class HandlerOutput(google.protobuf.message.Message):
+@_typing.final
+class HandlerOutput(_message.Message):
     """Something that a handler has done and that needs no response."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TASK_ID_FIELD_NUMBER: builtins.int
-    CONSUMED_EVENT_COUNT_FIELD_NUMBER: builtins.int
-    SEND_FIELD_NUMBER: builtins.int
-    LOG_FIELD_NUMBER: builtins.int
-    ERROR_FIELD_NUMBER: builtins.int
-    task_id: builtins.int
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    CONSUMED_EVENT_COUNT_FIELD_NUMBER: _builtins.int
+    SEND_FIELD_NUMBER: _builtins.int
+    LOG_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    task_id: _builtins.int
     """Required. The task of the event that was being handled."""
-    consumed_event_count: builtins.int
+    consumed_event_count: _builtins.int
     """Optional. The part of the request's `consumed_event_count` that the client had taken when the handler did this. The
     trace uses this number to put the output behind its cause.
     """
-    error: builtins.str
+    error: _builtins.str
     """A one-line description of an error that has ended a handler or a background task, for the timeline and the trace."""
-    @property
-    def send(self) -> global___BestEffortSend:
+    @_builtins.property
+    def send(self) -> Global___BestEffortSend:
         """A best-effort message from the task's own node."""
 
-    @property
-    def log(self) -> global___LogLine:
+    @_builtins.property
+    def log(self) -> Global___LogLine:
         """A line for the trace."""
 
     def __init__(
         self,
         *,
-        task_id: builtins.int = ...,
-        consumed_event_count: builtins.int = ...,
-        send: global___BestEffortSend | None = ...,
-        log: global___LogLine | None = ...,
-        error: builtins.str = ...,
+        task_id: _builtins.int = ...,
+        consumed_event_count: _builtins.int = ...,
+        send: Global___BestEffortSend | None = ...,
+        log: Global___LogLine | None = ...,
+        error: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["error", b"error", "log", b"log", "output", b"output", "send", b"send"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["consumed_event_count", b"consumed_event_count", "error", b"error", "log", b"log", "output", b"output", "send", b"send", "task_id", b"task_id"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["output", b"output"]) -> typing.Literal["send", "log", "error"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "log", b"log", "output", b"output", "send", b"send"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["consumed_event_count", b"consumed_event_count", "error", b"error", "log", b"log", "output", b"output", "send", b"send", "task_id", b"task_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_output: _TypeAlias = _typing.Literal["send", "log", "error"]  # noqa: Y015
+    _WhichOneofArgType_output: _TypeAlias = _typing.Literal["output", b"output"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_output) -> _WhichOneofReturnType_output | None: ...
 
-global___HandlerOutput = HandlerOutput
+Global___HandlerOutput: _TypeAlias = HandlerOutput  # noqa: Y015
 
-@typing.final
-class BestEffortSend(google.protobuf.message.Message):
+@_typing.final
+class BestEffortSend(_message.Message):
     """The equivalent of a SendMessage call with `best_effort`. If that call would fail, the request fails with its error,
     unless the node has stopped.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DESTINATION_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    destination: builtins.str
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    destination: _builtins.str
     """Required. The name of the recipient."""
-    text: builtins.str
+    text: _builtins.str
     """The payload of a text message."""
-    data: builtins.bytes
+    data: _builtins.bytes
     """The payload of a binary message. Not supported in the course mode."""
     def __init__(
         self,
         *,
-        destination: builtins.str = ...,
-        text: builtins.str = ...,
-        data: builtins.bytes = ...,
+        destination: _builtins.str = ...,
+        text: _builtins.str = ...,
+        data: _builtins.bytes = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["data", b"data", "payload", b"payload", "text", b"text"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["data", b"data", "destination", b"destination", "payload", b"payload", "text", b"text"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["text", "data"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "payload", b"payload", "text", b"text"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "destination", b"destination", "payload", b"payload", "text", b"text"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["text", "data"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___BestEffortSend = BestEffortSend
+Global___BestEffortSend: _TypeAlias = BestEffortSend  # noqa: Y015
 
-@typing.final
-class LogLine(google.protobuf.message.Message):
+@_typing.final
+class LogLine(_message.Message):
     """A line that an application has logged."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    LEVEL_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    level: builtins.str
+    LEVEL_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    level: _builtins.str
     """Optional. The name of the severity, such as "INFO"."""
-    text: builtins.str
+    text: _builtins.str
     """Required. The text. The trace shortens a long text."""
     def __init__(
         self,
         *,
-        level: builtins.str = ...,
-        text: builtins.str = ...,
+        level: _builtins.str = ...,
+        text: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["level", b"level", "text", b"text"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["level", b"level", "text", b"text"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LogLine = LogLine
+Global___LogLine: _TypeAlias = LogLine  # noqa: Y015
 
-@typing.final
-class HandlerCall(google.protobuf.message.Message):
+@_typing.final
+class HandlerCall(_message.Message):
     """An API call that a handler makes to the loop's network or to one of its nodes."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TASK_ID_FIELD_NUMBER: builtins.int
-    METHOD_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    REQUEST_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    HANDLER_FIELD_NUMBER: builtins.int
-    WATCH_FIELD_NUMBER: builtins.int
-    task_id: builtins.int
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    METHOD_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    REQUEST_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    HANDLER_FIELD_NUMBER: _builtins.int
+    WATCH_FIELD_NUMBER: _builtins.int
+    task_id: _builtins.int
     """Required. The task of the event that is being handled."""
-    method: builtins.str
+    method: _builtins.str
     """Required. The path of a unary method, DownloadFile or SearchFiles, such as "/peerster.v1.NodeService/SendMessage"."""
-    node: builtins.str
+    node: _builtins.str
     """The value of the `peerster-node` metadata. Required for NodeService methods."""
-    request: builtins.bytes
+    request: _builtins.bytes
     """Optional. The encoded request message."""
-    handler: builtins.str
+    handler: _builtins.str
     """Optional. A description of the handler for error messages, such as "the message handler receive of n1"."""
-    watch: builtins.str
+    watch: _builtins.str
     """Optional. The value of the `peerster-watch` metadata."""
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The network time that may pass until the call fails with DEADLINE_EXCEEDED."""
 
     def __init__(
         self,
         *,
-        task_id: builtins.int = ...,
-        method: builtins.str = ...,
-        node: builtins.str = ...,
-        request: builtins.bytes = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
-        handler: builtins.str = ...,
-        watch: builtins.str | None = ...,
+        task_id: _builtins.int = ...,
+        method: _builtins.str = ...,
+        node: _builtins.str = ...,
+        request: _builtins.bytes = ...,
+        timeout: _duration_pb2.Duration | None = ...,
+        handler: _builtins.str = ...,
+        watch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_watch", b"_watch", "timeout", b"timeout", "watch", b"watch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_watch", b"_watch", "handler", b"handler", "method", b"method", "node", b"node", "request", b"request", "task_id", b"task_id", "timeout", b"timeout", "watch", b"watch"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_watch", b"_watch"]) -> typing.Literal["watch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_watch", b"_watch", "timeout", b"timeout", "watch", b"watch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_watch", b"_watch", "handler", b"handler", "method", b"method", "node", b"node", "request", b"request", "task_id", b"task_id", "timeout", b"timeout", "watch", b"watch"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__watch: _TypeAlias = _typing.Literal["watch"]  # noqa: Y015
+    _WhichOneofArgType__watch: _TypeAlias = _typing.Literal["_watch", b"_watch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__watch) -> _WhichOneofReturnType__watch | None: ...
 
-global___HandlerCall = HandlerCall
+Global___HandlerCall: _TypeAlias = HandlerCall  # noqa: Y015
 
-@typing.final
-class RunEventLoopResponse(google.protobuf.message.Message):
+@_typing.final
+class RunEventLoopResponse(_message.Message):
     """Response message for NetworkService.RunEventLoop."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    STATE_FIELD_NUMBER: builtins.int
-    BATCH_FIELD_NUMBER: builtins.int
-    OPENED_FIELD_NUMBER: builtins.int
-    RESULT_FIELD_NUMBER: builtins.int
-    DEADLINE_REACHED_FIELD_NUMBER: builtins.int
-    LIVELOCK_FIELD_NUMBER: builtins.int
-    ERROR_FIELD_NUMBER: builtins.int
-    HEARTBEAT_FIELD_NUMBER: builtins.int
-    deadline_reached: builtins.bool
+    STATE_FIELD_NUMBER: _builtins.int
+    BATCH_FIELD_NUMBER: _builtins.int
+    OPENED_FIELD_NUMBER: _builtins.int
+    RESULT_FIELD_NUMBER: _builtins.int
+    DEADLINE_REACHED_FIELD_NUMBER: _builtins.int
+    LIVELOCK_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    deadline_reached: _builtins.bool
     """The run has reached its deadline, and the batch is empty."""
-    livelock: builtins.str
+    livelock: _builtins.str
     """The handlers keep producing events without virtual time advancing. The value is an error message that names the
     most active handler.
     """
-    @property
-    def state(self) -> global___NetworkState:
+    @_builtins.property
+    def state(self) -> Global___NetworkState:
         """The state of the network when the response was sent."""
 
-    @property
-    def batch(self) -> global___LoopEventBatch:
+    @_builtins.property
+    def batch(self) -> Global___LoopEventBatch:
         """If set, these events replace the client's batch. Always set for a `next` request that succeeds. Set for a `call`
         request if the task is suspended or the state of a node has changed.
         """
 
-    @property
-    def opened(self) -> global___LoopOpened:
+    @_builtins.property
+    def opened(self) -> Global___LoopOpened:
         """The loop was created."""
 
-    @property
-    def result(self) -> global___CallResult:
+    @_builtins.property
+    def result(self) -> Global___CallResult:
         """The call has completed, and the handler continues."""
 
-    @property
-    def error(self) -> global___CallError:
+    @_builtins.property
+    def error(self) -> Global___CallError:
         """The action has failed. The reason is UNKNOWN_NODE or INVALID_STATE for `start`, and RESUME_TOKEN_EXPIRED for
         `next` if a node has discarded a message that its application has not received.
         """
 
-    @property
-    def heartbeat(self) -> peerster.v1.node_pb2.Heartbeat:
+    @_builtins.property
+    def heartbeat(self) -> _node_pb2.Heartbeat:
         """Keeps an idle stream open. This response does not answer a request, and has no other fields."""
 
     def __init__(
         self,
         *,
-        state: global___NetworkState | None = ...,
-        batch: global___LoopEventBatch | None = ...,
-        opened: global___LoopOpened | None = ...,
-        result: global___CallResult | None = ...,
-        deadline_reached: builtins.bool = ...,
-        livelock: builtins.str = ...,
-        error: global___CallError | None = ...,
-        heartbeat: peerster.v1.node_pb2.Heartbeat | None = ...,
+        state: Global___NetworkState | None = ...,
+        batch: Global___LoopEventBatch | None = ...,
+        opened: Global___LoopOpened | None = ...,
+        result: Global___CallResult | None = ...,
+        deadline_reached: _builtins.bool = ...,
+        livelock: _builtins.str = ...,
+        error: Global___CallError | None = ...,
+        heartbeat: _node_pb2.Heartbeat | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "heartbeat", b"heartbeat", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "heartbeat", b"heartbeat", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["outcome", b"outcome"]) -> typing.Literal["opened", "result", "deadline_reached", "livelock", "error", "heartbeat"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "heartbeat", b"heartbeat", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["batch", b"batch", "deadline_reached", b"deadline_reached", "error", b"error", "heartbeat", b"heartbeat", "livelock", b"livelock", "opened", b"opened", "outcome", b"outcome", "result", b"result", "state", b"state"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_outcome: _TypeAlias = _typing.Literal["opened", "result", "deadline_reached", "livelock", "error", "heartbeat"]  # noqa: Y015
+    _WhichOneofArgType_outcome: _TypeAlias = _typing.Literal["outcome", b"outcome"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_outcome) -> _WhichOneofReturnType_outcome | None: ...
 
-global___RunEventLoopResponse = RunEventLoopResponse
+Global___RunEventLoopResponse: _TypeAlias = RunEventLoopResponse  # noqa: Y015
 
-@typing.final
-class NetworkState(google.protobuf.message.Message):
+@_typing.final
+class NetworkState(_message.Message):
     """The state that a client needs to keep the clock and the batch of an event loop current.
 
     While a network has an event loop, every call that can change this state also returns it in the trailer
     `peerster-network-state-bin`.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_ID_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    NODE_CHANGE_COUNT_FIELD_NUMBER: builtins.int
-    network_id: builtins.str
+    NETWORK_ID_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    NODE_CHANGE_COUNT_FIELD_NUMBER: _builtins.int
+    network_id: _builtins.str
     """An identifier that is unique across all networks and servers."""
-    node_change_count: builtins.int
+    node_change_count: _builtins.int
     """A counter that increases whenever a node is added or changes its state. If a trailer reports a higher count than the
     latest batch did, the client must request a new batch.
     """
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time."""
 
     def __init__(
         self,
         *,
-        network_id: builtins.str = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        node_change_count: builtins.int = ...,
+        network_id: _builtins.str = ...,
+        time: _duration_pb2.Duration | None = ...,
+        node_change_count: _builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network_id", b"network_id", "node_change_count", b"node_change_count", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network_id", b"network_id", "node_change_count", b"node_change_count", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkState = NetworkState
+Global___NetworkState: _TypeAlias = NetworkState  # noqa: Y015
 
-@typing.final
-class LoopOpened(google.protobuf.message.Message):
+@_typing.final
+class LoopOpened(_message.Message):
     """The properties of an event loop's network."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SEED_FIELD_NUMBER: builtins.int
-    VIRTUAL_START_TIME_FIELD_NUMBER: builtins.int
-    seed: builtins.int
+    SEED_FIELD_NUMBER: _builtins.int
+    VIRTUAL_START_TIME_FIELD_NUMBER: _builtins.int
+    seed: _builtins.int
     """The seed of the network."""
-    @property
-    def virtual_start_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
+    @_builtins.property
+    def virtual_start_time(self) -> _timestamp_pb2.Timestamp:
         """The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock."""
 
     def __init__(
         self,
         *,
-        seed: builtins.int = ...,
-        virtual_start_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
+        seed: _builtins.int = ...,
+        virtual_start_time: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["virtual_start_time", b"virtual_start_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["seed", b"seed", "virtual_start_time", b"virtual_start_time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["virtual_start_time", b"virtual_start_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["seed", b"seed", "virtual_start_time", b"virtual_start_time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LoopOpened = LoopOpened
+Global___LoopOpened: _TypeAlias = LoopOpened  # noqa: Y015
 
-@typing.final
-class CallResult(google.protobuf.message.Message):
+@_typing.final
+class CallResult(_message.Message):
     """The result of a HandlerCall."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    RESPONSES_FIELD_NUMBER: builtins.int
-    ERROR_FIELD_NUMBER: builtins.int
-    WATCH_READY_FIELD_NUMBER: builtins.int
-    watch_ready: builtins.bool
+    RESPONSES_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    WATCH_READY_FIELD_NUMBER: _builtins.int
+    watch_ready: _builtins.bool
     """True if the call ended with the `peerster-watch-ready` trailer."""
-    @property
-    def responses(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.bytes]:
+    @_builtins.property
+    def responses(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bytes]:
         """The encoded response messages. A unary call that succeeds has exactly one."""
 
-    @property
-    def error(self) -> global___CallError:
+    @_builtins.property
+    def error(self) -> Global___CallError:
         """The error with which the call ended, if any."""
 
     def __init__(
         self,
         *,
-        responses: collections.abc.Iterable[builtins.bytes] | None = ...,
-        error: global___CallError | None = ...,
-        watch_ready: builtins.bool | None = ...,
+        responses: _abc.Iterable[_builtins.bytes] | None = ...,
+        error: Global___CallError | None = ...,
+        watch_ready: _builtins.bool | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_watch_ready", b"_watch_ready", "error", b"error", "watch_ready", b"watch_ready"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_watch_ready", b"_watch_ready", "error", b"error", "responses", b"responses", "watch_ready", b"watch_ready"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_watch_ready", b"_watch_ready"]) -> typing.Literal["watch_ready"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_watch_ready", b"_watch_ready", "error", b"error", "watch_ready", b"watch_ready"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_watch_ready", b"_watch_ready", "error", b"error", "responses", b"responses", "watch_ready", b"watch_ready"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__watch_ready: _TypeAlias = _typing.Literal["watch_ready"]  # noqa: Y015
+    _WhichOneofArgType__watch_ready: _TypeAlias = _typing.Literal["_watch_ready", b"_watch_ready"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__watch_ready) -> _WhichOneofReturnType__watch_ready | None: ...
 
-global___CallResult = CallResult
+Global___CallResult: _TypeAlias = CallResult  # noqa: Y015
 
-@typing.final
-class CallError(google.protobuf.message.Message):
+@_typing.final
+class CallError(_message.Message):
     """The status of a failed operation, as gRPC would report it."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    CODE_FIELD_NUMBER: builtins.int
-    MESSAGE_FIELD_NUMBER: builtins.int
-    DETAILS_FIELD_NUMBER: builtins.int
-    code: builtins.int
+    CODE_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    DETAILS_FIELD_NUMBER: _builtins.int
+    code: _builtins.int
     """The gRPC status code."""
-    message: builtins.str
+    message: _builtins.str
     """The error message."""
-    details: builtins.bytes
+    details: _builtins.bytes
     """The value of the trailer `grpc-status-details-bin`, which is an encoded google.rpc.Status. Can be empty."""
     def __init__(
         self,
         *,
-        code: builtins.int = ...,
-        message: builtins.str = ...,
-        details: builtins.bytes = ...,
+        code: _builtins.int = ...,
+        message: _builtins.str = ...,
+        details: _builtins.bytes = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["code", b"code", "details", b"details", "message", b"message"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["code", b"code", "details", b"details", "message", b"message"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CallError = CallError
+Global___CallError: _TypeAlias = CallError  # noqa: Y015
 
-@typing.final
-class LoopEventBatch(google.protobuf.message.Message):
+@_typing.final
+class LoopEventBatch(_message.Message):
     """The next events of an event loop."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    EVENTS_FIELD_NUMBER: builtins.int
-    @property
-    def events(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___LoopEvent]:
+    EVENTS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def events(self) -> _containers.RepeatedCompositeFieldContainer[Global___LoopEvent]:
         """The events, in the order in which the client must handle them. Starts and stops come first."""
 
     def __init__(
         self,
         *,
-        events: collections.abc.Iterable[global___LoopEvent] | None = ...,
+        events: _abc.Iterable[Global___LoopEvent] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["events", b"events"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["events", b"events"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LoopEventBatch = LoopEventBatch
+Global___LoopEventBatch: _TypeAlias = LoopEventBatch  # noqa: Y015
 
-@typing.final
-class LoopEvent(google.protobuf.message.Message):
+@_typing.final
+class LoopEvent(_message.Message):
     """An event for a task. A task is one instance of an application, or a timer that belongs to no application."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TASK_ID_FIELD_NUMBER: builtins.int
-    STARTED_FIELD_NUMBER: builtins.int
-    STOPPED_FIELD_NUMBER: builtins.int
-    RESUMED_FIELD_NUMBER: builtins.int
-    TIMER_ID_FIELD_NUMBER: builtins.int
-    MESSAGE_FIELD_NUMBER: builtins.int
-    MEMBER_SNAPSHOT_FIELD_NUMBER: builtins.int
-    MEMBER_CHANGE_FIELD_NUMBER: builtins.int
-    CAUGHT_UP_FIELD_NUMBER: builtins.int
-    task_id: builtins.int
+    TASK_ID_FIELD_NUMBER: _builtins.int
+    STARTED_FIELD_NUMBER: _builtins.int
+    STOPPED_FIELD_NUMBER: _builtins.int
+    RESUMED_FIELD_NUMBER: _builtins.int
+    TIMER_ID_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    MEMBER_SNAPSHOT_FIELD_NUMBER: _builtins.int
+    MEMBER_CHANGE_FIELD_NUMBER: _builtins.int
+    CAUGHT_UP_FIELD_NUMBER: _builtins.int
+    task_id: _builtins.int
     """The server's ID for the task. The client must ignore the events of applications that it does not run."""
-    stopped: builtins.bool
+    stopped: _builtins.bool
     """The node was killed, shut down or removed. The task's timers, events and pending call are discarded."""
-    timer_id: builtins.int
+    timer_id: _builtins.int
     """The timer with this ID is due."""
-    @property
-    def started(self) -> global___ApplicationStarted:
+    @_builtins.property
+    def started(self) -> Global___ApplicationStarted:
         """A node is up, and a new instance of its application must start."""
 
-    @property
-    def resumed(self) -> global___CallResult:
+    @_builtins.property
+    def resumed(self) -> Global___CallResult:
         """The call that suspended the task has completed, and the handler continues."""
 
-    @property
-    def message(self) -> peerster.v1.node_pb2.NodeMessage:
+    @_builtins.property
+    def message(self) -> _node_pb2.NodeMessage:
         """The next entry of the node's log, as WatchRumors delivers it. After each start, the entries begin with the oldest
         entry in the log.
         """
 
-    @property
-    def member_snapshot(self) -> peerster.v1.node_pb2.MemberSnapshot:
+    @_builtins.property
+    def member_snapshot(self) -> _node_pb2.MemberSnapshot:
         """All members that the node lists. If the node runs with membership, a snapshot follows each start."""
 
-    @property
-    def member_change(self) -> peerster.v1.node_pb2.MemberChange:
+    @_builtins.property
+    def member_change(self) -> _node_pb2.MemberChange:
         """A change to one member since the previous snapshot or change."""
 
-    @property
-    def caught_up(self) -> peerster.v1.node_pb2.CaughtUp:
+    @_builtins.property
+    def caught_up(self) -> _node_pb2.CaughtUp:
         """The application has received the node's log, including what the node was missing from its reachable neighbors.
         Sent once after each start.
         """
@@ -3786,106 +4141,123 @@ class LoopEvent(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        task_id: builtins.int = ...,
-        started: global___ApplicationStarted | None = ...,
-        stopped: builtins.bool = ...,
-        resumed: global___CallResult | None = ...,
-        timer_id: builtins.int = ...,
-        message: peerster.v1.node_pb2.NodeMessage | None = ...,
-        member_snapshot: peerster.v1.node_pb2.MemberSnapshot | None = ...,
-        member_change: peerster.v1.node_pb2.MemberChange | None = ...,
-        caught_up: peerster.v1.node_pb2.CaughtUp | None = ...,
+        task_id: _builtins.int = ...,
+        started: Global___ApplicationStarted | None = ...,
+        stopped: _builtins.bool = ...,
+        resumed: Global___CallResult | None = ...,
+        timer_id: _builtins.int = ...,
+        message: _node_pb2.NodeMessage | None = ...,
+        member_snapshot: _node_pb2.MemberSnapshot | None = ...,
+        member_change: _node_pb2.MemberChange | None = ...,
+        caught_up: _node_pb2.CaughtUp | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["caught_up", b"caught_up", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload", "resumed", b"resumed", "started", b"started", "stopped", b"stopped", "timer_id", b"timer_id"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["caught_up", b"caught_up", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload", "resumed", b"resumed", "started", b"started", "stopped", b"stopped", "task_id", b"task_id", "timer_id", b"timer_id"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["started", "stopped", "resumed", "timer_id", "message", "member_snapshot", "member_change", "caught_up"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["caught_up", b"caught_up", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload", "resumed", b"resumed", "started", b"started", "stopped", b"stopped", "timer_id", b"timer_id"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["caught_up", b"caught_up", "member_change", b"member_change", "member_snapshot", b"member_snapshot", "message", b"message", "payload", b"payload", "resumed", b"resumed", "started", b"started", "stopped", b"stopped", "task_id", b"task_id", "timer_id", b"timer_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["started", "stopped", "resumed", "timer_id", "message", "member_snapshot", "member_change", "caught_up"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___LoopEvent = LoopEvent
+Global___LoopEvent: _TypeAlias = LoopEvent  # noqa: Y015
 
-@typing.final
-class ApplicationStarted(google.protobuf.message.Message):
+@_typing.final
+class ApplicationStarted(_message.Message):
     """The properties of a new instance of an application."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    FACTORY_ID_FIELD_NUMBER: builtins.int
-    HAS_MEMBERSHIP_FIELD_NUMBER: builtins.int
-    RANDOM_SEED_FIELD_NUMBER: builtins.int
-    CLOCK_OFFSET_MICROS_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    FACTORY_ID_FIELD_NUMBER: _builtins.int
+    HAS_MEMBERSHIP_FIELD_NUMBER: _builtins.int
+    RANDOM_SEED_FIELD_NUMBER: _builtins.int
+    CLOCK_OFFSET_MICROS_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """The name of the node."""
-    factory_id: builtins.int
+    factory_id: _builtins.int
     """The `factory_id` of the StartApplications action that selected the node."""
-    has_membership: builtins.bool
+    has_membership: _builtins.bool
     """True if the node runs with membership."""
-    random_seed: builtins.str
+    random_seed: _builtins.str
     """The seed for the instance's random number generator. It consists of the network's seed, the node's name and the
     number of starts.
     """
-    clock_offset_micros: builtins.int
+    clock_offset_micros: _builtins.int
     """The amount by which the instance's clock is ahead of the true time, in microseconds. Negative if it is behind."""
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        factory_id: builtins.int = ...,
-        has_membership: builtins.bool = ...,
-        random_seed: builtins.str = ...,
-        clock_offset_micros: builtins.int = ...,
+        node: _builtins.str = ...,
+        factory_id: _builtins.int = ...,
+        has_membership: _builtins.bool = ...,
+        random_seed: _builtins.str = ...,
+        clock_offset_micros: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["clock_offset_micros", b"clock_offset_micros", "factory_id", b"factory_id", "has_membership", b"has_membership", "node", b"node", "random_seed", b"random_seed"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["clock_offset_micros", b"clock_offset_micros", "factory_id", b"factory_id", "has_membership", b"has_membership", "node", b"node", "random_seed", b"random_seed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ApplicationStarted = ApplicationStarted
+Global___ApplicationStarted: _TypeAlias = ApplicationStarted  # noqa: Y015
 
-@typing.final
-class SetSpeedRequest(google.protobuf.message.Message):
+@_typing.final
+class SetSpeedRequest(_message.Message):
     """Request message for NetworkService.SetSpeed."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    SPEED_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    SPEED_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    speed: builtins.float
+    speed: _builtins.float
     """The rate of virtual time as a multiple of real time, up to 1,000,000. If 0, virtual time advances as fast as
     possible, but only while a call is waiting.
     """
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        speed: builtins.float = ...,
+        network: _builtins.str = ...,
+        speed: _builtins.float = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "speed", b"speed"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "speed", b"speed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___SetSpeedRequest = SetSpeedRequest
+Global___SetSpeedRequest: _TypeAlias = SetSpeedRequest  # noqa: Y015
 
-@typing.final
-class SetSpeedResponse(google.protobuf.message.Message):
+@_typing.final
+class SetSpeedResponse(_message.Message):
     """Response message for NetworkService.SetSpeed."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
         self,
     ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___SetSpeedResponse = SetSpeedResponse
+Global___SetSpeedResponse: _TypeAlias = SetSpeedResponse  # noqa: Y015
 
-@typing.final
-class AwaitConvergedRequest(google.protobuf.message.Message):
+@_typing.final
+class AwaitConvergedRequest(_message.Message):
     """Request message for NetworkService.AwaitConverged."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    TIMEOUT_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def timeout(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration:
         """Optional. The maximum time to wait, in network time. The default is 1 hour on an emulated network. On other
         engines, the call waits until its deadline by default.
         """
@@ -3893,28 +4265,31 @@ class AwaitConvergedRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        timeout: google.protobuf.duration_pb2.Duration | None = ...,
+        network: _builtins.str = ...,
+        timeout: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "timeout", b"timeout"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AwaitConvergedRequest = AwaitConvergedRequest
+Global___AwaitConvergedRequest: _TypeAlias = AwaitConvergedRequest  # noqa: Y015
 
-@typing.final
-class AwaitConvergedResponse(google.protobuf.message.Message):
+@_typing.final
+class AwaitConvergedResponse(_message.Message):
     """Response message for NetworkService.AwaitConverged."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TIME_FIELD_NUMBER: builtins.int
-    VERSION_VECTOR_FIELD_NUMBER: builtins.int
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    TIME_FIELD_NUMBER: _builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time when the call returned."""
 
-    @property
-    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.VersionVectorEntry]:
+    @_builtins.property
+    def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[_node_pb2.VersionVectorEntry]:
         """The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload.
         If no running node has the epoch in which a listed origin last published, that epoch has an entry with `last_id` 0.
         """
@@ -3922,40 +4297,43 @@ class AwaitConvergedResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        version_vector: collections.abc.Iterable[peerster.v1.node_pb2.VersionVectorEntry] | None = ...,
+        time: _duration_pb2.Duration | None = ...,
+        version_vector: _abc.Iterable[_node_pb2.VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["time", b"time", "version_vector", b"version_vector"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["time", b"time", "version_vector", b"version_vector"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___AwaitConvergedResponse = AwaitConvergedResponse
+Global___AwaitConvergedResponse: _TypeAlias = AwaitConvergedResponse  # noqa: Y015
 
-@typing.final
-class NetworkEventFilter(google.protobuf.message.Message):
+@_typing.final
+class NetworkEventFilter(_message.Message):
     """Criteria for selecting network events. An event must match every field that is set."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODES_FIELD_NUMBER: builtins.int
-    KINDS_FIELD_NUMBER: builtins.int
-    TRACE_KINDS_FIELD_NUMBER: builtins.int
-    ORIGIN_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    NODES_FIELD_NUMBER: _builtins.int
+    KINDS_FIELD_NUMBER: _builtins.int
+    TRACE_KINDS_FIELD_NUMBER: _builtins.int
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """Optional. Matches only events about messages from this origin."""
-    @property
-    def nodes(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. Matches only events that involve one of the named nodes. A packet event involves both its sender and its
         receiver.
         """
 
-    @property
-    def kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[global___NetworkEventKind.ValueType]:
+    @_builtins.property
+    def kinds(self) -> _containers.RepeatedScalarFieldContainer[Global___NetworkEventKind.ValueType]:
         """Optional. Matches only events of these types. If empty, all types except moves match, but trace events are included
         only if `trace_kinds` is set.
         """
 
-    @property
-    def trace_kinds(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[peerster.v1.node_pb2.EventKind.ValueType]:
+    @_builtins.property
+    def trace_kinds(self) -> _containers.RepeatedScalarFieldContainer[_node_pb2.EventKind.ValueType]:
         """Optional. The types of trace events to include. If this field is set, `kinds` must be empty or contain
         NETWORK_EVENT_KIND_TRACE.
         """
@@ -3963,42 +4341,46 @@ class NetworkEventFilter(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        nodes: collections.abc.Iterable[builtins.str] | None = ...,
-        kinds: collections.abc.Iterable[global___NetworkEventKind.ValueType] | None = ...,
-        trace_kinds: collections.abc.Iterable[peerster.v1.node_pb2.EventKind.ValueType] | None = ...,
-        origin: builtins.str = ...,
+        nodes: _abc.Iterable[_builtins.str] | None = ...,
+        kinds: _abc.Iterable[Global___NetworkEventKind.ValueType] | None = ...,
+        trace_kinds: _abc.Iterable[_node_pb2.EventKind.ValueType] | None = ...,
+        origin: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["kinds", b"kinds", "nodes", b"nodes", "origin", b"origin", "trace_kinds", b"trace_kinds"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kinds", b"kinds", "nodes", b"nodes", "origin", b"origin", "trace_kinds", b"trace_kinds"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkEventFilter = NetworkEventFilter
+Global___NetworkEventFilter: _TypeAlias = NetworkEventFilter  # noqa: Y015
 
-@typing.final
-class WatchNetworkRequest(google.protobuf.message.Message):
+@_typing.final
+class WatchNetworkRequest(_message.Message):
     """Request message for NetworkService.WatchNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    FROM_BEGINNING_FIELD_NUMBER: builtins.int
-    FILTER_FIELD_NUMBER: builtins.int
-    AGGREGATE_INTERVAL_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    FROM_BEGINNING_FIELD_NUMBER: _builtins.int
+    FILTER_FIELD_NUMBER: _builtins.int
+    AGGREGATE_INTERVAL_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """Optional. The resume token from an earlier response. The stream starts after that position. If empty,
     `from_beginning` determines where the stream starts.
     """
-    from_beginning: builtins.bool
+    from_beginning: _builtins.bool
     """Optional. If true and `resume_token` is empty, the stream starts at the oldest retained event. An empty batch marks
     the end of the past events. If false, the stream delivers only new events.
     """
-    @property
-    def filter(self) -> global___NetworkEventFilter:
+    @_builtins.property
+    def filter(self) -> Global___NetworkEventFilter:
         """Optional. The criteria that events must match. If unset, all events except trace events are delivered."""
 
-    @property
-    def aggregate_interval(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def aggregate_interval(self) -> _duration_pb2.Duration:
         """Optional. If set, the stream delivers totals for each interval of network time instead of individual events.
         Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token`,
         `from_beginning`, or a filter other than `nodes`.
@@ -4007,628 +4389,689 @@ class WatchNetworkRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        resume_token: builtins.str = ...,
-        from_beginning: builtins.bool = ...,
-        filter: global___NetworkEventFilter | None = ...,
-        aggregate_interval: google.protobuf.duration_pb2.Duration | None = ...,
+        network: _builtins.str = ...,
+        resume_token: _builtins.str = ...,
+        from_beginning: _builtins.bool = ...,
+        filter: Global___NetworkEventFilter | None = ...,
+        aggregate_interval: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["aggregate_interval", b"aggregate_interval", "filter", b"filter"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["aggregate_interval", b"aggregate_interval", "filter", b"filter", "from_beginning", b"from_beginning", "network", b"network", "resume_token", b"resume_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["aggregate_interval", b"aggregate_interval", "filter", b"filter"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["aggregate_interval", b"aggregate_interval", "filter", b"filter", "from_beginning", b"from_beginning", "network", b"network", "resume_token", b"resume_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___WatchNetworkRequest = WatchNetworkRequest
+Global___WatchNetworkRequest: _TypeAlias = WatchNetworkRequest  # noqa: Y015
 
-@typing.final
-class WatchNetworkResponse(google.protobuf.message.Message):
+@_typing.final
+class WatchNetworkResponse(_message.Message):
     """Response message for NetworkService.WatchNetwork."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    SUBSCRIBED_FIELD_NUMBER: builtins.int
-    BATCH_FIELD_NUMBER: builtins.int
-    MISSED_EVENT_COUNT_FIELD_NUMBER: builtins.int
-    AGGREGATE_FIELD_NUMBER: builtins.int
-    HEARTBEAT_FIELD_NUMBER: builtins.int
-    RESUME_TOKEN_FIELD_NUMBER: builtins.int
-    missed_event_count: builtins.int
+    SUBSCRIBED_FIELD_NUMBER: _builtins.int
+    BATCH_FIELD_NUMBER: _builtins.int
+    MISSED_EVENT_COUNT_FIELD_NUMBER: _builtins.int
+    AGGREGATE_FIELD_NUMBER: _builtins.int
+    HEARTBEAT_FIELD_NUMBER: _builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: _builtins.int
+    missed_event_count: _builtins.int
     """The number of events or aggregates that were skipped because the client was reading too slowly. The stream
     continues after the gap.
     """
-    resume_token: builtins.str
+    resume_token: _builtins.str
     """An opaque token for the position after this response. Pass it to WatchNetwork to resume after a disconnect."""
-    @property
-    def subscribed(self) -> peerster.v1.node_pb2.Subscribed:
+    @_builtins.property
+    def subscribed(self) -> _node_pb2.Subscribed:
         """Confirms that the watch is established. This is always the first response."""
 
-    @property
-    def batch(self) -> global___NetworkEventBatch:
+    @_builtins.property
+    def batch(self) -> Global___NetworkEventBatch:
         """The next events, in order."""
 
-    @property
-    def aggregate(self) -> global___NetworkAggregate:
+    @_builtins.property
+    def aggregate(self) -> Global___NetworkAggregate:
         """The totals for one interval. Sent only if `aggregate_interval` is set."""
 
-    @property
-    def heartbeat(self) -> peerster.v1.node_pb2.Heartbeat:
+    @_builtins.property
+    def heartbeat(self) -> _node_pb2.Heartbeat:
         """Keeps an idle stream open. The resume token is unchanged."""
 
     def __init__(
         self,
         *,
-        subscribed: peerster.v1.node_pb2.Subscribed | None = ...,
-        batch: global___NetworkEventBatch | None = ...,
-        missed_event_count: builtins.int = ...,
-        aggregate: global___NetworkAggregate | None = ...,
-        heartbeat: peerster.v1.node_pb2.Heartbeat | None = ...,
-        resume_token: builtins.str = ...,
+        subscribed: _node_pb2.Subscribed | None = ...,
+        batch: Global___NetworkEventBatch | None = ...,
+        missed_event_count: _builtins.int = ...,
+        aggregate: Global___NetworkAggregate | None = ...,
+        heartbeat: _node_pb2.Heartbeat | None = ...,
+        resume_token: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "missed_event_count", "aggregate", "heartbeat"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "subscribed", b"subscribed"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "heartbeat", b"heartbeat", "missed_event_count", b"missed_event_count", "resume_token", b"resume_token", "subscribed", b"subscribed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_event: _TypeAlias = _typing.Literal["subscribed", "batch", "missed_event_count", "aggregate", "heartbeat"]  # noqa: Y015
+    _WhichOneofArgType_event: _TypeAlias = _typing.Literal["event", b"event"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_event) -> _WhichOneofReturnType_event | None: ...
 
-global___WatchNetworkResponse = WatchNetworkResponse
+Global___WatchNetworkResponse: _TypeAlias = WatchNetworkResponse  # noqa: Y015
 
-@typing.final
-class NetworkEventBatch(google.protobuf.message.Message):
+@_typing.final
+class NetworkEventBatch(_message.Message):
     """A group of events that is delivered in one WatchNetwork response."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    EVENTS_FIELD_NUMBER: builtins.int
-    @property
-    def events(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkEvent]:
+    EVENTS_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def events(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkEvent]:
         """Up to 128 events, in the order in which they occurred."""
 
     def __init__(
         self,
         *,
-        events: collections.abc.Iterable[global___NetworkEvent] | None = ...,
+        events: _abc.Iterable[Global___NetworkEvent] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["events", b"events"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["events", b"events"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkEventBatch = NetworkEventBatch
+Global___NetworkEventBatch: _TypeAlias = NetworkEventBatch  # noqa: Y015
 
-@typing.final
-class NetworkEvent(google.protobuf.message.Message):
+@_typing.final
+class NetworkEvent(_message.Message):
     """An event that occurred in a network."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    OFFSET_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    PACKET_FIELD_NUMBER: builtins.int
-    ACCEPTED_FIELD_NUMBER: builtins.int
-    CHANGE_FIELD_NUMBER: builtins.int
-    LINK_FIELD_NUMBER: builtins.int
-    FAULT_FIELD_NUMBER: builtins.int
-    TRACE_FIELD_NUMBER: builtins.int
-    MEMBER_FIELD_NUMBER: builtins.int
-    MOVE_FIELD_NUMBER: builtins.int
-    offset: builtins.int
+    OFFSET_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    PACKET_FIELD_NUMBER: _builtins.int
+    ACCEPTED_FIELD_NUMBER: _builtins.int
+    CHANGE_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    FAULT_FIELD_NUMBER: _builtins.int
+    TRACE_FIELD_NUMBER: _builtins.int
+    MEMBER_FIELD_NUMBER: _builtins.int
+    MOVE_FIELD_NUMBER: _builtins.int
+    offset: _builtins.int
     """The position of the event in the network's event trace, starting at 1."""
-    node: builtins.str
+    node: _builtins.str
     """The name of the node at which the event occurred. This is the sender for a packet event and one endpoint for a link
     event. Empty for fault events.
     """
-    change: global___NodeChange.ValueType
+    change: Global___NodeChange.ValueType
     """The node's lifecycle state changed."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time at which the event occurred."""
 
-    @property
-    def packet(self) -> global___PacketEvent:
+    @_builtins.property
+    def packet(self) -> Global___PacketEvent:
         """The node sent a datagram."""
 
-    @property
-    def accepted(self) -> global___AcceptedEvent:
+    @_builtins.property
+    def accepted(self) -> Global___AcceptedEvent:
         """The node accepted a new rumor."""
 
-    @property
-    def link(self) -> global___LinkEvent:
+    @_builtins.property
+    def link(self) -> Global___LinkEvent:
         """A link to another node was added or removed."""
 
-    @property
-    def fault(self) -> global___FaultEvent:
+    @_builtins.property
+    def fault(self) -> Global___FaultEvent:
         """A fault was injected or healed."""
 
-    @property
-    def trace(self) -> peerster.v1.node_pb2.TraceEvent:
+    @_builtins.property
+    def trace(self) -> _node_pb2.TraceEvent:
         """The node emitted a protocol event."""
 
-    @property
-    def member(self) -> global___MemberEvent:
+    @_builtins.property
+    def member(self) -> Global___MemberEvent:
         """A member changed in the node's member list."""
 
-    @property
-    def move(self) -> global___MoveEvent:
+    @_builtins.property
+    def move(self) -> Global___MoveEvent:
         """The node was placed or started to travel."""
 
     def __init__(
         self,
         *,
-        offset: builtins.int = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        node: builtins.str = ...,
-        packet: global___PacketEvent | None = ...,
-        accepted: global___AcceptedEvent | None = ...,
-        change: global___NodeChange.ValueType = ...,
-        link: global___LinkEvent | None = ...,
-        fault: global___FaultEvent | None = ...,
-        trace: peerster.v1.node_pb2.TraceEvent | None = ...,
-        member: global___MemberEvent | None = ...,
-        move: global___MoveEvent | None = ...,
+        offset: _builtins.int = ...,
+        time: _duration_pb2.Duration | None = ...,
+        node: _builtins.str = ...,
+        packet: Global___PacketEvent | None = ...,
+        accepted: Global___AcceptedEvent | None = ...,
+        change: Global___NodeChange.ValueType = ...,
+        link: Global___LinkEvent | None = ...,
+        fault: Global___FaultEvent | None = ...,
+        trace: _node_pb2.TraceEvent | None = ...,
+        member: Global___MemberEvent | None = ...,
+        move: Global___MoveEvent | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "move", b"move", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "move", b"move", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace", "member", "move"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "move", b"move", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "member", b"member", "move", b"move", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["packet", "accepted", "change", "link", "fault", "trace", "member", "move"]  # noqa: Y015
+    _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
-global___NetworkEvent = NetworkEvent
+Global___NetworkEvent: _TypeAlias = NetworkEvent  # noqa: Y015
 
-@typing.final
-class MoveEvent(google.protobuf.message.Message):
+@_typing.final
+class MoveEvent(_message.Message):
     """The details of a move. The node travels in a straight line at constant speed, until it arrives or moves again."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    START_FIELD_NUMBER: builtins.int
-    END_FIELD_NUMBER: builtins.int
-    DURATION_FIELD_NUMBER: builtins.int
-    @property
-    def start(self) -> global___Position:
+    START_FIELD_NUMBER: _builtins.int
+    END_FIELD_NUMBER: _builtins.int
+    DURATION_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def start(self) -> Global___Position:
         """The position before the move. Unset if the node had not been placed."""
 
-    @property
-    def end(self) -> global___Position:
+    @_builtins.property
+    def end(self) -> Global___Position:
         """The destination."""
 
-    @property
-    def duration(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def duration(self) -> _duration_pb2.Duration:
         """The travel time, which is zero if the node was placed at once."""
 
     def __init__(
         self,
         *,
-        start: global___Position | None = ...,
-        end: global___Position | None = ...,
-        duration: google.protobuf.duration_pb2.Duration | None = ...,
+        start: Global___Position | None = ...,
+        end: Global___Position | None = ...,
+        duration: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["duration", b"duration", "end", b"end", "start", b"start"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["duration", b"duration", "end", b"end", "start", b"start"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration", "end", b"end", "start", b"start"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["duration", b"duration", "end", b"end", "start", b"start"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MoveEvent = MoveEvent
+Global___MoveEvent: _TypeAlias = MoveEvent  # noqa: Y015
 
-@typing.final
-class MemberEvent(google.protobuf.message.Message):
+@_typing.final
+class MemberEvent(_message.Message):
     """The details of a change to a member, as seen by one node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NAME_FIELD_NUMBER: builtins.int
-    STATE_FIELD_NUMBER: builtins.int
-    REASON_FIELD_NUMBER: builtins.int
-    name: builtins.str
+    NAME_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
     """The name of the member."""
-    state: peerster.v1.node_pb2.MemberState.ValueType
+    state: _node_pb2.MemberState.ValueType
     """The state of the member after the change."""
-    reason: peerster.v1.node_pb2.MemberChangeReason.ValueType
+    reason: _node_pb2.MemberChangeReason.ValueType
     """The reason for the change."""
     def __init__(
         self,
         *,
-        name: builtins.str = ...,
-        state: peerster.v1.node_pb2.MemberState.ValueType = ...,
-        reason: peerster.v1.node_pb2.MemberChangeReason.ValueType = ...,
+        name: _builtins.str = ...,
+        state: _node_pb2.MemberState.ValueType = ...,
+        reason: _node_pb2.MemberChangeReason.ValueType = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["name", b"name", "reason", b"reason", "state", b"state"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "reason", b"reason", "state", b"state"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MemberEvent = MemberEvent
+Global___MemberEvent: _TypeAlias = MemberEvent  # noqa: Y015
 
-@typing.final
-class PacketEvent(google.protobuf.message.Message):
+@_typing.final
+class PacketEvent(_message.Message):
     """The details of a datagram that a node sent."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    RECEIVER_FIELD_NUMBER: builtins.int
-    KIND_FIELD_NUMBER: builtins.int
-    SIZE_BYTES_FIELD_NUMBER: builtins.int
-    LOST_FIELD_NUMBER: builtins.int
-    DELAY_FIELD_NUMBER: builtins.int
-    receiver: builtins.str
+    RECEIVER_FIELD_NUMBER: _builtins.int
+    KIND_FIELD_NUMBER: _builtins.int
+    SIZE_BYTES_FIELD_NUMBER: _builtins.int
+    LOST_FIELD_NUMBER: _builtins.int
+    DELAY_FIELD_NUMBER: _builtins.int
+    receiver: _builtins.str
     """The name of the node to which the datagram was sent."""
-    kind: builtins.str
+    kind: _builtins.str
     """The packet type, for example `rumor` or `status`. The values are the same as in `PacketCount.kind`."""
-    size_bytes: builtins.int
+    size_bytes: _builtins.int
     """The size of the datagram in bytes, excluding IP and UDP headers."""
-    lost: builtins.bool
+    lost: _builtins.bool
     """True if the link dropped the datagram."""
-    @property
-    def delay(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def delay(self) -> _duration_pb2.Duration:
         """The transit time of the datagram, or 0 if the transit time is unknown. Meaningful only if `lost` is false."""
 
     def __init__(
         self,
         *,
-        receiver: builtins.str = ...,
-        kind: builtins.str = ...,
-        size_bytes: builtins.int = ...,
-        lost: builtins.bool = ...,
-        delay: google.protobuf.duration_pb2.Duration | None = ...,
+        receiver: _builtins.str = ...,
+        kind: _builtins.str = ...,
+        size_bytes: _builtins.int = ...,
+        lost: _builtins.bool = ...,
+        delay: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["delay", b"delay"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["delay", b"delay", "kind", b"kind", "lost", b"lost", "receiver", b"receiver", "size_bytes", b"size_bytes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay", "kind", b"kind", "lost", b"lost", "receiver", b"receiver", "size_bytes", b"size_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PacketEvent = PacketEvent
+Global___PacketEvent: _TypeAlias = PacketEvent  # noqa: Y015
 
-@typing.final
-class AcceptedEvent(google.protobuf.message.Message):
+@_typing.final
+class AcceptedEvent(_message.Message):
     """The details of a rumor that a node accepted."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    SENDER_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    SENDER_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """The name of the node that published the rumor."""
-    id: builtins.int
+    id: _builtins.int
     """The sequence number that the origin assigned to the rumor, starting at 1."""
-    sender: builtins.str
+    sender: _builtins.str
     """The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        sender: builtins.str = ...,
-        epoch: builtins.str | None = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        sender: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "sender", b"sender"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "origin", b"origin", "sender", b"sender"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___AcceptedEvent = AcceptedEvent
+Global___AcceptedEvent: _TypeAlias = AcceptedEvent  # noqa: Y015
 
-@typing.final
-class LinkEvent(google.protobuf.message.Message):
+@_typing.final
+class LinkEvent(_message.Message):
     """The details of a link that was added or removed."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PEER_FIELD_NUMBER: builtins.int
-    UP_FIELD_NUMBER: builtins.int
-    peer: builtins.str
+    PEER_FIELD_NUMBER: _builtins.int
+    UP_FIELD_NUMBER: _builtins.int
+    peer: _builtins.str
     """The name of the node at the other end of the link."""
-    up: builtins.bool
+    up: _builtins.bool
     """True if the link was added, or false if it was removed."""
     def __init__(
         self,
         *,
-        peer: builtins.str = ...,
-        up: builtins.bool = ...,
+        peer: _builtins.str = ...,
+        up: _builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["peer", b"peer", "up", b"up"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["peer", b"peer", "up", b"up"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___LinkEvent = LinkEvent
+Global___LinkEvent: _TypeAlias = LinkEvent  # noqa: Y015
 
-@typing.final
-class FaultEvent(google.protobuf.message.Message):
+@_typing.final
+class FaultEvent(_message.Message):
     """The details of a fault that was injected or healed."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ID_FIELD_NUMBER: builtins.int
-    ACTIVE_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    FAULT_FIELD_NUMBER: builtins.int
-    id: builtins.str
+    ID_FIELD_NUMBER: _builtins.int
+    ACTIVE_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    FAULT_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
     """The ID of the fault."""
-    active: builtins.bool
+    active: _builtins.bool
     """True if the fault was injected, or false if it was healed."""
-    description: builtins.str
+    description: _builtins.str
     """A human-readable description of the fault, as in `Fault.description`."""
-    @property
-    def fault(self) -> global___Fault:
+    @_builtins.property
+    def fault(self) -> Global___Fault:
         """The fault that was injected or healed, without its `duration`."""
 
     def __init__(
         self,
         *,
-        id: builtins.str = ...,
-        active: builtins.bool = ...,
-        description: builtins.str = ...,
-        fault: global___Fault | None = ...,
+        id: _builtins.str = ...,
+        active: _builtins.bool = ...,
+        description: _builtins.str = ...,
+        fault: Global___Fault | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["fault", b"fault"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["active", b"active", "description", b"description", "fault", b"fault", "id", b"id"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["fault", b"fault"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["active", b"active", "description", b"description", "fault", b"fault", "id", b"id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___FaultEvent = FaultEvent
+Global___FaultEvent: _TypeAlias = FaultEvent  # noqa: Y015
 
-@typing.final
-class PacketTotal(google.protobuf.message.Message):
+@_typing.final
+class PacketTotal(_message.Message):
     """The total traffic for one packet type."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KIND_FIELD_NUMBER: builtins.int
-    PACKET_COUNT_FIELD_NUMBER: builtins.int
-    TOTAL_BYTES_FIELD_NUMBER: builtins.int
-    kind: builtins.str
+    KIND_FIELD_NUMBER: _builtins.int
+    PACKET_COUNT_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
     """The packet type, for example `rumor` or `status`. The values are the same as in `PacketCount.kind`."""
-    packet_count: builtins.int
+    packet_count: _builtins.int
     """The number of datagrams that were sent."""
-    total_bytes: builtins.int
+    total_bytes: _builtins.int
     """The total size of the datagrams in bytes, excluding IP and UDP headers."""
     def __init__(
         self,
         *,
-        kind: builtins.str = ...,
-        packet_count: builtins.int = ...,
-        total_bytes: builtins.int = ...,
+        kind: _builtins.str = ...,
+        packet_count: _builtins.int = ...,
+        total_bytes: _builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["kind", b"kind", "packet_count", b"packet_count", "total_bytes", b"total_bytes"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kind", b"kind", "packet_count", b"packet_count", "total_bytes", b"total_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PacketTotal = PacketTotal
+Global___PacketTotal: _TypeAlias = PacketTotal  # noqa: Y015
 
-@typing.final
-class NetworkAggregate(google.protobuf.message.Message):
+@_typing.final
+class NetworkAggregate(_message.Message):
     """The totals for one interval of network time. If the filter specifies nodes, only activity at those nodes is counted."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    START_TIME_FIELD_NUMBER: builtins.int
-    END_TIME_FIELD_NUMBER: builtins.int
-    PACKETS_FIELD_NUMBER: builtins.int
-    PUBLISHED_COUNT_FIELD_NUMBER: builtins.int
-    DELIVERY_COUNT_FIELD_NUMBER: builtins.int
-    CHANGE_COUNT_FIELD_NUMBER: builtins.int
-    UP_NODE_COUNT_FIELD_NUMBER: builtins.int
-    LOST_PACKET_COUNT_FIELD_NUMBER: builtins.int
-    published_count: builtins.int
+    START_TIME_FIELD_NUMBER: _builtins.int
+    END_TIME_FIELD_NUMBER: _builtins.int
+    PACKETS_FIELD_NUMBER: _builtins.int
+    PUBLISHED_COUNT_FIELD_NUMBER: _builtins.int
+    DELIVERY_COUNT_FIELD_NUMBER: _builtins.int
+    CHANGE_COUNT_FIELD_NUMBER: _builtins.int
+    UP_NODE_COUNT_FIELD_NUMBER: _builtins.int
+    LOST_PACKET_COUNT_FIELD_NUMBER: _builtins.int
+    published_count: _builtins.int
     """The number of rumors that were published during the interval."""
-    delivery_count: builtins.int
+    delivery_count: _builtins.int
     """The number of deliveries during the interval. A node that reloads a rumor or fetches it again adds no delivery."""
-    change_count: builtins.int
+    change_count: _builtins.int
     """The number of node state changes and link changes during the interval."""
-    up_node_count: builtins.int
+    up_node_count: _builtins.int
     """The number of running nodes in the whole network at the end of the interval."""
-    lost_packet_count: builtins.int
+    lost_packet_count: _builtins.int
     """The number of datagrams that links dropped during the interval."""
-    @property
-    def start_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def start_time(self) -> _duration_pb2.Duration:
         """The start of the interval, in network time."""
 
-    @property
-    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def end_time(self) -> _duration_pb2.Duration:
         """The end of the interval, in network time."""
 
-    @property
-    def packets(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___PacketTotal]:
+    @_builtins.property
+    def packets(self) -> _containers.RepeatedCompositeFieldContainer[Global___PacketTotal]:
         """The traffic for each packet type. Types without any traffic are omitted."""
 
     def __init__(
         self,
         *,
-        start_time: google.protobuf.duration_pb2.Duration | None = ...,
-        end_time: google.protobuf.duration_pb2.Duration | None = ...,
-        packets: collections.abc.Iterable[global___PacketTotal] | None = ...,
-        published_count: builtins.int = ...,
-        delivery_count: builtins.int = ...,
-        change_count: builtins.int = ...,
-        up_node_count: builtins.int = ...,
-        lost_packet_count: builtins.int = ...,
+        start_time: _duration_pb2.Duration | None = ...,
+        end_time: _duration_pb2.Duration | None = ...,
+        packets: _abc.Iterable[Global___PacketTotal] | None = ...,
+        published_count: _builtins.int = ...,
+        delivery_count: _builtins.int = ...,
+        change_count: _builtins.int = ...,
+        up_node_count: _builtins.int = ...,
+        lost_packet_count: _builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["end_time", b"end_time", "start_time", b"start_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["change_count", b"change_count", "delivery_count", b"delivery_count", "end_time", b"end_time", "lost_packet_count", b"lost_packet_count", "packets", b"packets", "published_count", b"published_count", "start_time", b"start_time", "up_node_count", b"up_node_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["end_time", b"end_time", "start_time", b"start_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_count", b"change_count", "delivery_count", b"delivery_count", "end_time", b"end_time", "lost_packet_count", b"lost_packet_count", "packets", b"packets", "published_count", b"published_count", "start_time", b"start_time", "up_node_count", b"up_node_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkAggregate = NetworkAggregate
+Global___NetworkAggregate: _TypeAlias = NetworkAggregate  # noqa: Y015
 
-@typing.final
-class RumorAtNode(google.protobuf.message.Message):
+@_typing.final
+class RumorAtNode(_message.Message):
     """Identifies a rumor and a node that is expected to receive it."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """Required. The name of the node that published the rumor."""
-    id: builtins.int
+    id: _builtins.int
     """Required. The ID of the rumor, starting at 1."""
-    node: builtins.str
+    node: _builtins.str
     """Required. The name of the node that is expected to receive the rumor."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message."""
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        node: builtins.str = ...,
-        epoch: builtins.str | None = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        node: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___RumorAtNode = RumorAtNode
+Global___RumorAtNode: _TypeAlias = RumorAtNode  # noqa: Y015
 
-@typing.final
-class ExplainRequest(google.protobuf.message.Message):
+@_typing.final
+class ExplainRequest(_message.Message):
     """Request message for NetworkService.Explain."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    RUMOR_FIELD_NUMBER: builtins.int
-    PRIVATE_MESSAGE_FIELD_NUMBER: builtins.int
-    DOWNLOAD_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    RUMOR_FIELD_NUMBER: _builtins.int
+    PRIVATE_MESSAGE_FIELD_NUMBER: _builtins.int
+    DOWNLOAD_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def rumor(self) -> global___RumorAtNode:
+    @_builtins.property
+    def rumor(self) -> Global___RumorAtNode:
         """Optional. The rumor and the node to investigate. Set at most one of `rumor`, `private_message` and `download`. If
         none is set, the response covers all missing rumors, undelivered private messages and incomplete downloads.
         """
 
-    @property
-    def private_message(self) -> global___PrivateMessageQuery:
+    @_builtins.property
+    def private_message(self) -> Global___PrivateMessageQuery:
         """Optional. The private messages to investigate."""
 
-    @property
-    def download(self) -> global___DownloadQuery:
+    @_builtins.property
+    def download(self) -> Global___DownloadQuery:
         """Optional. The downloads to investigate."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        rumor: global___RumorAtNode | None = ...,
-        private_message: global___PrivateMessageQuery | None = ...,
-        download: global___DownloadQuery | None = ...,
+        network: _builtins.str = ...,
+        rumor: Global___RumorAtNode | None = ...,
+        private_message: Global___PrivateMessageQuery | None = ...,
+        download: Global___DownloadQuery | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["download", b"download", "private_message", b"private_message", "rumor", b"rumor"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["download", b"download", "network", b"network", "private_message", b"private_message", "rumor", b"rumor"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["download", b"download", "private_message", b"private_message", "rumor", b"rumor"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["download", b"download", "network", b"network", "private_message", b"private_message", "rumor", b"rumor"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ExplainRequest = ExplainRequest
+Global___ExplainRequest: _TypeAlias = ExplainRequest  # noqa: Y015
 
-@typing.final
-class PrivateMessageQuery(google.protobuf.message.Message):
+@_typing.final
+class PrivateMessageQuery(_message.Message):
     """Selects private messages. An empty field matches every message."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    DESTINATION_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """Optional. The name of the node that sent the message."""
-    destination: builtins.str
+    destination: _builtins.str
     """Optional. The name of the node to which the message is addressed."""
-    text: builtins.str
+    text: _builtins.str
     """Optional. The message payload."""
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        destination: builtins.str = ...,
-        text: builtins.str = ...,
+        origin: _builtins.str = ...,
+        destination: _builtins.str = ...,
+        text: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["destination", b"destination", "origin", b"origin", "text", b"text"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["destination", b"destination", "origin", b"origin", "text", b"text"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___PrivateMessageQuery = PrivateMessageQuery
+Global___PrivateMessageQuery: _TypeAlias = PrivateMessageQuery  # noqa: Y015
 
-@typing.final
-class DownloadQuery(google.protobuf.message.Message):
+@_typing.final
+class DownloadQuery(_message.Message):
     """Selects the downloads of one node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    METAHASH_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    METAHASH_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """Required. The name of the node that downloads the file."""
-    metahash: builtins.str
+    metahash: _builtins.str
     """Optional. The metahash of the file, as 64 hexadecimal digits. If empty, all of the node's downloads match."""
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        metahash: builtins.str = ...,
+        node: _builtins.str = ...,
+        metahash: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["metahash", b"metahash", "node", b"node"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["metahash", b"metahash", "node", b"node"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___DownloadQuery = DownloadQuery
+Global___DownloadQuery: _TypeAlias = DownloadQuery  # noqa: Y015
 
-@typing.final
-class Delivery(google.protobuf.message.Message):
+@_typing.final
+class Delivery(_message.Message):
     """What happened to a private message, or to the transfer of a file from one source."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    STATUS_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    ORIGIN_FIELD_NUMBER: builtins.int
-    DESTINATION_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    METAHASH_FIELD_NUMBER: builtins.int
-    PATH_FIELD_NUMBER: builtins.int
-    LINK_FIELD_NUMBER: builtins.int
-    FAULT_ID_FIELD_NUMBER: builtins.int
-    status: global___DeliveryStatus.ValueType
+    STATUS_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    METAHASH_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    FAULT_ID_FIELD_NUMBER: _builtins.int
+    status: Global___DeliveryStatus.ValueType
     """The outcome or, if the message or file has not arrived, the cause."""
-    description: builtins.str
+    description: _builtins.str
     """A human-readable description of the outcome, its cause and the path."""
-    origin: builtins.str
+    origin: _builtins.str
     """The name of the node that sent the message or downloads the file."""
-    destination: builtins.str
+    destination: _builtins.str
     """The name of the message's destination or the download's source. Empty if the status concerns no specific source."""
-    text: builtins.str
+    text: _builtins.str
     """The payload of the private message. Empty for a download."""
-    metahash: builtins.str
+    metahash: _builtins.str
     """The metahash of the downloaded file. Empty for a private message."""
-    fault_id: builtins.str
+    fault_id: _builtins.str
     """The ID of the responsible fault. Empty if no fault is involved."""
-    @property
-    def path(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def path(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of the nodes that the packet reached, starting with `origin`. For a download, the path of a request is
         followed by the path of its reply.
         """
 
-    @property
-    def link(self) -> global___NetworkLink:
+    @_builtins.property
+    def link(self) -> Global___NetworkLink:
         """The link on which the packet was lost, in the direction from `a` to `b`. Unset if no link lost the packet."""
 
     def __init__(
         self,
         *,
-        status: global___DeliveryStatus.ValueType = ...,
-        description: builtins.str = ...,
-        origin: builtins.str = ...,
-        destination: builtins.str = ...,
-        text: builtins.str = ...,
-        metahash: builtins.str = ...,
-        path: collections.abc.Iterable[builtins.str] | None = ...,
-        link: global___NetworkLink | None = ...,
-        fault_id: builtins.str = ...,
+        status: Global___DeliveryStatus.ValueType = ...,
+        description: _builtins.str = ...,
+        origin: _builtins.str = ...,
+        destination: _builtins.str = ...,
+        text: _builtins.str = ...,
+        metahash: _builtins.str = ...,
+        path: _abc.Iterable[_builtins.str] | None = ...,
+        link: Global___NetworkLink | None = ...,
+        fault_id: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["link", b"link"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["description", b"description", "destination", b"destination", "fault_id", b"fault_id", "link", b"link", "metahash", b"metahash", "origin", b"origin", "path", b"path", "status", b"status", "text", b"text"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["link", b"link"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["description", b"description", "destination", b"destination", "fault_id", b"fault_id", "link", b"link", "metahash", b"metahash", "origin", b"origin", "path", b"path", "status", b"status", "text", b"text"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Delivery = Delivery
+Global___Delivery: _TypeAlias = Delivery  # noqa: Y015
 
-@typing.final
-class ExplainResponse(google.protobuf.message.Message):
+@_typing.final
+class ExplainResponse(_message.Message):
     """Response message for NetworkService.Explain."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    CONVERGED_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    MISSING_FIELD_NUMBER: builtins.int
-    MISSING_RANGE_COUNT_FIELD_NUMBER: builtins.int
-    DELIVERIES_FIELD_NUMBER: builtins.int
-    converged: builtins.bool
+    CONVERGED_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    MISSING_FIELD_NUMBER: _builtins.int
+    MISSING_RANGE_COUNT_FIELD_NUMBER: _builtins.int
+    DELIVERIES_FIELD_NUMBER: _builtins.int
+    converged: _builtins.bool
     """True if the rumor, private messages or downloads that the request specified have arrived. If the request specified
     none, true if the network has converged, as defined by AwaitConverged.
     """
-    description: builtins.str
+    description: _builtins.str
     """A human-readable explanation of what is missing and why."""
-    missing_range_count: builtins.int
+    missing_range_count: _builtins.int
     """The total number of ranges of missing rumors, including ranges that are omitted from `missing`."""
-    @property
-    def missing(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___MissingRumors]:
+    @_builtins.property
+    def missing(self) -> _containers.RepeatedCompositeFieldContainer[Global___MissingRumors]:
         """The first 100 ranges of missing rumors."""
 
-    @property
-    def deliveries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Delivery]:
+    @_builtins.property
+    def deliveries(self) -> _containers.RepeatedCompositeFieldContainer[Global___Delivery]:
         """The last 20 matching private messages, followed by the last 20 matching downloads with one entry per source. If the
         request specified no subject, messages and files that have arrived are omitted.
         """
@@ -4636,94 +5079,102 @@ class ExplainResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        converged: builtins.bool = ...,
-        description: builtins.str = ...,
-        missing: collections.abc.Iterable[global___MissingRumors] | None = ...,
-        missing_range_count: builtins.int = ...,
-        deliveries: collections.abc.Iterable[global___Delivery] | None = ...,
+        converged: _builtins.bool = ...,
+        description: _builtins.str = ...,
+        missing: _abc.Iterable[Global___MissingRumors] | None = ...,
+        missing_range_count: _builtins.int = ...,
+        deliveries: _abc.Iterable[Global___Delivery] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["converged", b"converged", "deliveries", b"deliveries", "description", b"description", "missing", b"missing", "missing_range_count", b"missing_range_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["converged", b"converged", "deliveries", b"deliveries", "description", b"description", "missing", b"missing", "missing_range_count", b"missing_range_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ExplainResponse = ExplainResponse
+Global___ExplainResponse: _TypeAlias = ExplainResponse  # noqa: Y015
 
-@typing.final
-class MissingRumors(google.protobuf.message.Message):
+@_typing.final
+class MissingRumors(_message.Message):
     """A range of rumors from one origin that a node has not received."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    ORIGIN_FIELD_NUMBER: builtins.int
-    FIRST_ID_FIELD_NUMBER: builtins.int
-    LAST_ID_FIELD_NUMBER: builtins.int
-    REPLICAS_FIELD_NUMBER: builtins.int
-    REPLICA_COUNT_FIELD_NUMBER: builtins.int
-    OBSTACLES_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    FIRST_ID_FIELD_NUMBER: _builtins.int
+    LAST_ID_FIELD_NUMBER: _builtins.int
+    REPLICAS_FIELD_NUMBER: _builtins.int
+    REPLICA_COUNT_FIELD_NUMBER: _builtins.int
+    OBSTACLES_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """The name of the node that is missing the rumors."""
-    origin: builtins.str
+    origin: _builtins.str
     """The name of the node that published the rumors."""
-    first_id: builtins.int
+    first_id: _builtins.int
     """The ID of the first missing rumor."""
-    last_id: builtins.int
+    last_id: _builtins.int
     """The ID of the last missing rumor."""
-    replica_count: builtins.int
+    replica_count: _builtins.int
     """The total number of running nodes that have the first missing rumor."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
-    @property
-    def replicas(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def replicas(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The names of up to 10 running nodes that have the first missing rumor."""
 
-    @property
-    def obstacles(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Obstacle]:
+    @_builtins.property
+    def obstacles(self) -> _containers.RepeatedCompositeFieldContainer[Global___Obstacle]:
         """Up to 10 reasons why the rumors have not arrived."""
 
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        origin: builtins.str = ...,
-        first_id: builtins.int = ...,
-        last_id: builtins.int = ...,
-        replicas: collections.abc.Iterable[builtins.str] | None = ...,
-        replica_count: builtins.int = ...,
-        obstacles: collections.abc.Iterable[global___Obstacle] | None = ...,
-        epoch: builtins.str | None = ...,
+        node: _builtins.str = ...,
+        origin: _builtins.str = ...,
+        first_id: _builtins.int = ...,
+        last_id: _builtins.int = ...,
+        replicas: _abc.Iterable[_builtins.str] | None = ...,
+        replica_count: _builtins.int = ...,
+        obstacles: _abc.Iterable[Global___Obstacle] | None = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "first_id", b"first_id", "last_id", b"last_id", "node", b"node", "obstacles", b"obstacles", "origin", b"origin", "replica_count", b"replica_count", "replicas", b"replicas"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "first_id", b"first_id", "last_id", b"last_id", "node", b"node", "obstacles", b"obstacles", "origin", b"origin", "replica_count", b"replica_count", "replicas", b"replicas"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___MissingRumors = MissingRumors
+Global___MissingRumors: _TypeAlias = MissingRumors  # noqa: Y015
 
-@typing.final
-class Obstacle(google.protobuf.message.Message):
+@_typing.final
+class Obstacle(_message.Message):
     """A reason why a node has not received a rumor yet."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    KIND_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    LINK_FIELD_NUMBER: builtins.int
-    FAULT_ID_FIELD_NUMBER: builtins.int
-    LOSS_FIELD_NUMBER: builtins.int
-    NEXT_ANTI_ENTROPY_FIELD_NUMBER: builtins.int
-    kind: global___ObstacleKind.ValueType
+    KIND_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    FAULT_ID_FIELD_NUMBER: _builtins.int
+    LOSS_FIELD_NUMBER: _builtins.int
+    NEXT_ANTI_ENTROPY_FIELD_NUMBER: _builtins.int
+    kind: Global___ObstacleKind.ValueType
     """The type of the obstacle."""
-    description: builtins.str
+    description: _builtins.str
     """A human-readable description of the obstacle."""
-    fault_id: builtins.str
+    fault_id: _builtins.str
     """The ID of the fault that causes the obstacle. Empty if no fault is involved."""
-    loss: builtins.float
+    loss: _builtins.float
     """The fraction of datagrams that the link drops, from 0 to 1. Set for OBSTACLE_KIND_PACKET_LOSS."""
-    @property
-    def link(self) -> global___NetworkLink:
+    @_builtins.property
+    def link(self) -> Global___NetworkLink:
         """The affected link, in the direction from `a` to `b`. Unset if the obstacle does not involve a link."""
 
-    @property
-    def next_anti_entropy(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def next_anti_entropy(self) -> _duration_pb2.Duration:
         """The time until the next anti-entropy round at either end of `link`. Set for OBSTACLE_KIND_WAITING if the time is
         known.
         """
@@ -4731,224 +5182,248 @@ class Obstacle(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        kind: global___ObstacleKind.ValueType = ...,
-        description: builtins.str = ...,
-        link: global___NetworkLink | None = ...,
-        fault_id: builtins.str = ...,
-        loss: builtins.float = ...,
-        next_anti_entropy: google.protobuf.duration_pb2.Duration | None = ...,
+        kind: Global___ObstacleKind.ValueType = ...,
+        description: _builtins.str = ...,
+        link: Global___NetworkLink | None = ...,
+        fault_id: _builtins.str = ...,
+        loss: _builtins.float = ...,
+        next_anti_entropy: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["link", b"link", "next_anti_entropy", b"next_anti_entropy"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["description", b"description", "fault_id", b"fault_id", "kind", b"kind", "link", b"link", "loss", b"loss", "next_anti_entropy", b"next_anti_entropy"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["link", b"link", "next_anti_entropy", b"next_anti_entropy"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["description", b"description", "fault_id", b"fault_id", "kind", b"kind", "link", b"link", "loss", b"loss", "next_anti_entropy", b"next_anti_entropy"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Obstacle = Obstacle
+Global___Obstacle: _TypeAlias = Obstacle  # noqa: Y015
 
-@typing.final
-class NetworkRumor(google.protobuf.message.Message):
+@_typing.final
+class NetworkRumor(_message.Message):
     """A rumor that was published in a network."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    DATA_FIELD_NUMBER: builtins.int
-    TOPIC_FIELD_NUMBER: builtins.int
-    PUBLISH_TIME_FIELD_NUMBER: builtins.int
-    REPLICA_COUNT_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    origin: builtins.str
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    DATA_FIELD_NUMBER: _builtins.int
+    TOPIC_FIELD_NUMBER: _builtins.int
+    PUBLISH_TIME_FIELD_NUMBER: _builtins.int
+    REPLICA_COUNT_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    origin: _builtins.str
     """The origin name that the rumor carries."""
-    id: builtins.int
+    id: _builtins.int
     """The sequence number that the origin assigned to the rumor, starting at 1."""
-    node: builtins.str
+    node: _builtins.str
     """The name of the node that published the rumor. Empty if the publication was not observed."""
-    text: builtins.str
+    text: _builtins.str
     """The payload of a text message. `text`, `data` and `topic` are all empty if the server cannot read the message, for
     example because the publisher is down or is a separate process. In that case, call ListMessages on a node that has
     the rumor.
     """
-    data: builtins.bytes
+    data: _builtins.bytes
     """The payload of a binary message."""
-    topic: builtins.str
+    topic: _builtins.str
     """The topic of the message. Empty if the message has none."""
-    replica_count: builtins.int
+    replica_count: _builtins.int
     """The number of running nodes that have the rumor."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """The epoch in which the rumor was published (see `NodeMessage.epoch`). Not set in the course mode."""
-    @property
-    def publish_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def publish_time(self) -> _duration_pb2.Duration:
         """The network time at which the rumor was published. Unset if the publication was not observed."""
 
     def __init__(
         self,
         *,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        node: builtins.str = ...,
-        text: builtins.str = ...,
-        data: builtins.bytes | None = ...,
-        topic: builtins.str = ...,
-        publish_time: google.protobuf.duration_pb2.Duration | None = ...,
-        replica_count: builtins.int = ...,
-        epoch: builtins.str | None = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        node: _builtins.str = ...,
+        text: _builtins.str = ...,
+        data: _builtins.bytes | None = ...,
+        topic: _builtins.str = ...,
+        publish_time: _duration_pb2.Duration | None = ...,
+        replica_count: _builtins.int = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "publish_time", b"publish_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text", "topic", b"topic"]) -> None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_data", b"_data"]) -> typing.Literal["data"] | None: ...
-    @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "publish_time", b"publish_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_data", b"_data", "_epoch", b"_epoch", "data", b"data", "epoch", b"epoch", "id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text", "topic", b"topic"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__data: _TypeAlias = _typing.Literal["data"]  # noqa: Y015
+    _WhichOneofArgType__data: _TypeAlias = _typing.Literal["_data", b"_data"]  # noqa: Y015
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__data) -> _WhichOneofReturnType__data | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___NetworkRumor = NetworkRumor
+Global___NetworkRumor: _TypeAlias = NetworkRumor  # noqa: Y015
 
-@typing.final
-class ListRumorsRequest(google.protobuf.message.Message):
+@_typing.final
+class ListRumorsRequest(_message.Message):
     """Request message for NetworkService.ListRumors."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    page_size: builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of rumors to return. The default is 100, and values above 1,000 are reduced to 1,000."""
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListRumors response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        network: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListRumorsRequest = ListRumorsRequest
+Global___ListRumorsRequest: _TypeAlias = ListRumorsRequest  # noqa: Y015
 
-@typing.final
-class ListRumorsResponse(google.protobuf.message.Message):
+@_typing.final
+class ListRumorsResponse(_message.Message):
     """Response message for NetworkService.ListRumors."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    RUMORS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    RUMORS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def rumors(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NetworkRumor]:
+    @_builtins.property
+    def rumors(self) -> _containers.RepeatedCompositeFieldContainer[Global___NetworkRumor]:
         """The rumors, newest first."""
 
     def __init__(
         self,
         *,
-        rumors: collections.abc.Iterable[global___NetworkRumor] | None = ...,
-        next_page_token: builtins.str = ...,
+        rumors: _abc.Iterable[Global___NetworkRumor] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["next_page_token", b"next_page_token", "rumors", b"rumors"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "rumors", b"rumors"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListRumorsResponse = ListRumorsResponse
+Global___ListRumorsResponse: _TypeAlias = ListRumorsResponse  # noqa: Y015
 
-@typing.final
-class GetRumorRequest(google.protobuf.message.Message):
+@_typing.final
+class GetRumorRequest(_message.Message):
     """Request message for NetworkService.GetRumor."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    ORIGIN_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    EPOCH_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    ORIGIN_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    EPOCH_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    origin: builtins.str
+    origin: _builtins.str
     """Required. The name of the node that published the rumor."""
-    id: builtins.int
+    id: _builtins.int
     """Required. The ID of the rumor, starting at 1."""
-    page_size: builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of arrivals to return. The default and the maximum are both 10,000."""
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned."""
-    epoch: builtins.str
+    epoch: _builtins.str
     """Optional. The epoch of the rumor. The default is the epoch in which the origin last published a message."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        origin: builtins.str = ...,
-        id: builtins.int = ...,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
-        epoch: builtins.str | None = ...,
+        network: _builtins.str = ...,
+        origin: _builtins.str = ...,
+        id: _builtins.int = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+        epoch: _builtins.str | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "network", b"network", "origin", b"origin", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "id", b"id", "network", b"network", "origin", b"origin", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
+    _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
 
-global___GetRumorRequest = GetRumorRequest
+Global___GetRumorRequest: _TypeAlias = GetRumorRequest  # noqa: Y015
 
-@typing.final
-class GetRumorResponse(google.protobuf.message.Message):
+@_typing.final
+class GetRumorResponse(_message.Message):
     """Response message for NetworkService.GetRumor."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    RUMOR_FIELD_NUMBER: builtins.int
-    ARRIVALS_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    RUMOR_FIELD_NUMBER: _builtins.int
+    ARRIVALS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def rumor(self) -> global___NetworkRumor:
+    @_builtins.property
+    def rumor(self) -> Global___NetworkRumor:
         """The requested rumor."""
 
-    @property
-    def arrivals(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___RumorArrival]:
+    @_builtins.property
+    def arrivals(self) -> _containers.RepeatedCompositeFieldContainer[Global___RumorArrival]:
         """The delivery status of the rumor at each node, in the same order as in ListNodes."""
 
     def __init__(
         self,
         *,
-        rumor: global___NetworkRumor | None = ...,
-        arrivals: collections.abc.Iterable[global___RumorArrival] | None = ...,
-        next_page_token: builtins.str = ...,
+        rumor: Global___NetworkRumor | None = ...,
+        arrivals: _abc.Iterable[Global___RumorArrival] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["rumor", b"rumor"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["arrivals", b"arrivals", "next_page_token", b"next_page_token", "rumor", b"rumor"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["rumor", b"rumor"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["arrivals", b"arrivals", "next_page_token", b"next_page_token", "rumor", b"rumor"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetRumorResponse = GetRumorResponse
+Global___GetRumorResponse: _TypeAlias = GetRumorResponse  # noqa: Y015
 
-@typing.final
-class RumorArrival(google.protobuf.message.Message):
+@_typing.final
+class RumorArrival(_message.Message):
     """The delivery status of a rumor at one node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    SENDER_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    HOP_COUNT_FIELD_NUMBER: builtins.int
-    EARLIEST_TIME_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    SENDER_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    HOP_COUNT_FIELD_NUMBER: _builtins.int
+    EARLIEST_TIME_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """The name of the receiving node."""
-    sender: builtins.str
+    sender: _builtins.str
     """The name of the neighbor that delivered the rumor. Empty if the node published the rumor or has not received it."""
-    hop_count: builtins.int
+    hop_count: _builtins.int
     """The number of hops that the rumor traveled from its publisher, or 0 if the number is unknown."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time at which the rumor first arrived, even if the node has fetched it again after a restart. Unset if
         the node does not have the rumor now, in which case `sender` and `hop_count` are also unset.
         """
 
-    @property
-    def earliest_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def earliest_time(self) -> _duration_pb2.Duration:
         """The earliest network time at which the rumor could have arrived, given the links that existed and their minimum
         delay. Unset if the node was unreachable.
         """
@@ -4956,58 +5431,65 @@ class RumorArrival(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        sender: builtins.str = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        hop_count: builtins.int = ...,
-        earliest_time: google.protobuf.duration_pb2.Duration | None = ...,
+        node: _builtins.str = ...,
+        sender: _builtins.str = ...,
+        time: _duration_pb2.Duration | None = ...,
+        hop_count: _builtins.int = ...,
+        earliest_time: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["earliest_time", b"earliest_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["earliest_time", b"earliest_time", "hop_count", b"hop_count", "node", b"node", "sender", b"sender", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["earliest_time", b"earliest_time", "time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["earliest_time", b"earliest_time", "hop_count", b"hop_count", "node", b"node", "sender", b"sender", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RumorArrival = RumorArrival
+Global___RumorArrival: _TypeAlias = RumorArrival  # noqa: Y015
 
-@typing.final
-class ListOutputLinesRequest(google.protobuf.message.Message):
+@_typing.final
+class ListOutputLinesRequest(_message.Message):
     """Request message for NetworkService.ListOutputLines."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    LIMIT_FIELD_NUMBER: builtins.int
-    NOTABLE_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    LIMIT_FIELD_NUMBER: _builtins.int
+    NOTABLE_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    node: builtins.str
+    node: _builtins.str
     """Required. The name of the node whose output to return. The node does not have to be running."""
-    limit: builtins.int
+    limit: _builtins.int
     """Optional. The maximum number of recent lines to return. If 0, all retained lines are returned."""
-    notable: builtins.bool
+    notable: _builtins.bool
     """Optional. If true, only lines about messages, files and errors are returned, and peer addresses are replaced with
     node names. Routine lines about Status packets, peers, coin flips and routes are omitted.
     """
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        node: builtins.str = ...,
-        limit: builtins.int = ...,
-        notable: builtins.bool = ...,
+        network: _builtins.str = ...,
+        node: _builtins.str = ...,
+        limit: _builtins.int = ...,
+        notable: _builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["limit", b"limit", "network", b"network", "node", b"node", "notable", b"notable"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["limit", b"limit", "network", b"network", "node", b"node", "notable", b"notable"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListOutputLinesRequest = ListOutputLinesRequest
+Global___ListOutputLinesRequest: _TypeAlias = ListOutputLinesRequest  # noqa: Y015
 
-@typing.final
-class ListOutputLinesResponse(google.protobuf.message.Message):
+@_typing.final
+class ListOutputLinesResponse(_message.Message):
     """Response message for NetworkService.ListOutputLines."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    LINES_FIELD_NUMBER: builtins.int
-    @property
-    def lines(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    LINES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def lines(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """The output lines, oldest first and without line terminators. For a process that has restarted, only the lines since
         the restart are included.
         """
@@ -5015,50 +5497,58 @@ class ListOutputLinesResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        lines: collections.abc.Iterable[builtins.str] | None = ...,
+        lines: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["lines", b"lines"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["lines", b"lines"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListOutputLinesResponse = ListOutputLinesResponse
+Global___ListOutputLinesResponse: _TypeAlias = ListOutputLinesResponse  # noqa: Y015
 
-@typing.final
-class ListNodeFailuresRequest(google.protobuf.message.Message):
+@_typing.final
+class ListNodeFailuresRequest(_message.Message):
     """Request message for NetworkService.ListNodeFailures."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    PAGE_SIZE_FIELD_NUMBER: builtins.int
-    PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    page_size: builtins.int
+    page_size: _builtins.int
     """Optional. The maximum number of failures to return. The default and the maximum are 100."""
-    page_token: builtins.str
+    page_token: _builtins.str
     """Optional. The `next_page_token` from a previous ListNodeFailures response. If empty, the first page is returned."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        page_size: builtins.int = ...,
-        page_token: builtins.str = ...,
+        network: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network", "page_size", b"page_size", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListNodeFailuresRequest = ListNodeFailuresRequest
+Global___ListNodeFailuresRequest: _TypeAlias = ListNodeFailuresRequest  # noqa: Y015
 
-@typing.final
-class ListNodeFailuresResponse(google.protobuf.message.Message):
+@_typing.final
+class ListNodeFailuresResponse(_message.Message):
     """Response message for NetworkService.ListNodeFailures."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FAILURES_FIELD_NUMBER: builtins.int
-    NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    next_page_token: builtins.str
+    FAILURES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
     """The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages."""
-    @property
-    def failures(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeFailure]:
+    @_builtins.property
+    def failures(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeFailure]:
         """The exits of nodes in chronological order, then the error of the node "*" if there is one, and then the violations
         in chronological order.
         """
@@ -5066,198 +5556,221 @@ class ListNodeFailuresResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        failures: collections.abc.Iterable[global___NodeFailure] | None = ...,
-        next_page_token: builtins.str = ...,
+        failures: _abc.Iterable[Global___NodeFailure] | None = ...,
+        next_page_token: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["failures", b"failures", "next_page_token", b"next_page_token"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["failures", b"failures", "next_page_token", b"next_page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___ListNodeFailuresResponse = ListNodeFailuresResponse
+Global___ListNodeFailuresResponse: _TypeAlias = ListNodeFailuresResponse  # noqa: Y015
 
-@typing.final
-class NodeFailure(google.protobuf.message.Message):
+@_typing.final
+class NodeFailure(_message.Message):
     """An unexpected exit or a protocol violation of a node."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NODE_FIELD_NUMBER: builtins.int
-    KIND_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    node: builtins.str
+    NODE_FIELD_NUMBER: _builtins.int
+    KIND_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
     """The name of the node, or "*" for the error of a custom strategy that runs in the server's process."""
-    kind: global___NodeFailureKind.ValueType
+    kind: Global___NodeFailureKind.ValueType
     """What the node did."""
-    description: builtins.str
+    description: _builtins.str
     """A human-readable description with the node's name, the network time and the cause. An exit also includes the last
     output. The description of a failure never changes, so a caller can use it to recognize the failure in a later list.
     """
     def __init__(
         self,
         *,
-        node: builtins.str = ...,
-        kind: global___NodeFailureKind.ValueType = ...,
-        description: builtins.str = ...,
+        node: _builtins.str = ...,
+        kind: Global___NodeFailureKind.ValueType = ...,
+        description: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["description", b"description", "kind", b"kind", "node", b"node"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["description", b"description", "kind", b"kind", "node", b"node"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NodeFailure = NodeFailure
+Global___NodeFailure: _TypeAlias = NodeFailure  # noqa: Y015
 
-@typing.final
-class GetReportRequest(google.protobuf.message.Message):
+@_typing.final
+class GetReportRequest(_message.Message):
     """Request message for NetworkService.GetReport."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    FAILURES_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    FAILURES_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    @property
-    def failures(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def failures(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Optional. Descriptions of failures that the caller detected. Each entry counts as a failed assertion in the result."""
 
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        failures: collections.abc.Iterable[builtins.str] | None = ...,
+        network: _builtins.str = ...,
+        failures: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["failures", b"failures", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["failures", b"failures", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetReportRequest = GetReportRequest
+Global___GetReportRequest: _TypeAlias = GetReportRequest  # noqa: Y015
 
-@typing.final
-class GetReportResponse(google.protobuf.message.Message):
+@_typing.final
+class GetReportResponse(_message.Message):
     """Response message for NetworkService.GetReport."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REPORT_FIELD_NUMBER: builtins.int
-    JSON_FIELD_NUMBER: builtins.int
-    RESULT_FIELD_NUMBER: builtins.int
-    DIGEST_FIELD_NUMBER: builtins.int
-    json: builtins.str
+    REPORT_FIELD_NUMBER: _builtins.int
+    JSON_FIELD_NUMBER: _builtins.int
+    RESULT_FIELD_NUMBER: _builtins.int
+    DIGEST_FIELD_NUMBER: _builtins.int
+    json: _builtins.str
     """The full report as a JSON document. In addition to the statistics, the document includes the coverage curve,
     per-node load, graph metrics, the executed actions and the result.
     """
-    digest: builtins.str
+    digest: _builtins.str
     """The SHA-256 hash of all packets and events so far, in hexadecimal. Identical runs have identical digests. Empty
     unless the network is emulated and was created with `digest`.
     """
-    @property
-    def report(self) -> global___NetworkReport:
+    @_builtins.property
+    def report(self) -> Global___NetworkReport:
         """The delivery and traffic statistics of the run."""
 
-    @property
-    def result(self) -> global___RunResult:
+    @_builtins.property
+    def result(self) -> Global___RunResult:
         """The outcome of the run so far and the reasons for it. See docs/concepts/outcomes.md for the rules."""
 
     def __init__(
         self,
         *,
-        report: global___NetworkReport | None = ...,
-        json: builtins.str = ...,
-        result: global___RunResult | None = ...,
-        digest: builtins.str = ...,
+        report: Global___NetworkReport | None = ...,
+        json: _builtins.str = ...,
+        result: Global___RunResult | None = ...,
+        digest: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["report", b"report", "result", b"result"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["digest", b"digest", "json", b"json", "report", b"report", "result", b"result"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["report", b"report", "result", b"result"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["digest", b"digest", "json", b"json", "report", b"report", "result", b"result"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetReportResponse = GetReportResponse
+Global___GetReportResponse: _TypeAlias = GetReportResponse  # noqa: Y015
 
-@typing.final
-class RunResult(google.protobuf.message.Message):
+@_typing.final
+class RunResult(_message.Message):
     """The result of checking a run against the assertions in its network file and the requirements in
     docs/reference/protocol.md.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    @typing.final
-    class CheckCountsEntry(google.protobuf.message.Message):
-        DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    @_typing.final
+    class CheckCountsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
 
-        KEY_FIELD_NUMBER: builtins.int
-        VALUE_FIELD_NUMBER: builtins.int
-        key: builtins.str
-        value: builtins.int
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
         def __init__(
             self,
             *,
-            key: builtins.str = ...,
-            value: builtins.int = ...,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
         ) -> None: ...
-        def ClearField(self, field_name: typing.Literal["key", b"key", "value", b"value"]) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-    OUTCOME_FIELD_NUMBER: builtins.int
-    REASONS_FIELD_NUMBER: builtins.int
-    VIOLATIONS_FIELD_NUMBER: builtins.int
-    CHECK_COUNTS_FIELD_NUMBER: builtins.int
-    MACHINE_PROBLEMS_FIELD_NUMBER: builtins.int
-    outcome: global___Outcome.ValueType
+    OUTCOME_FIELD_NUMBER: _builtins.int
+    REASONS_FIELD_NUMBER: _builtins.int
+    VIOLATIONS_FIELD_NUMBER: _builtins.int
+    CHECK_COUNTS_FIELD_NUMBER: _builtins.int
+    MACHINE_PROBLEMS_FIELD_NUMBER: _builtins.int
+    outcome: Global___Outcome.ValueType
     """The overall verdict of the run."""
-    @property
-    def reasons(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def reasons(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Human-readable reasons why the run did not pass. Failures that the caller reported come first."""
 
-    @property
-    def violations(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Violation]:
+    @_builtins.property
+    def violations(self) -> _containers.RepeatedCompositeFieldContainer[Global___Violation]:
         """The protocol violations that were detected. Always empty for emulated networks, whose traffic is not checked."""
 
-    @property
-    def check_counts(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.int]:
+    @_builtins.property
+    def check_counts(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """The number of successful checks of each protocol requirement, keyed by requirement ID."""
 
-    @property
-    def machine_problems(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def machine_problems(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Human-readable signs that the machine was too overloaded for a reliable result. Always empty for emulated networks."""
 
     def __init__(
         self,
         *,
-        outcome: global___Outcome.ValueType = ...,
-        reasons: collections.abc.Iterable[builtins.str] | None = ...,
-        violations: collections.abc.Iterable[global___Violation] | None = ...,
-        check_counts: collections.abc.Mapping[builtins.str, builtins.int] | None = ...,
-        machine_problems: collections.abc.Iterable[builtins.str] | None = ...,
+        outcome: Global___Outcome.ValueType = ...,
+        reasons: _abc.Iterable[_builtins.str] | None = ...,
+        violations: _abc.Iterable[Global___Violation] | None = ...,
+        check_counts: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+        machine_problems: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["check_counts", b"check_counts", "machine_problems", b"machine_problems", "outcome", b"outcome", "reasons", b"reasons", "violations", b"violations"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["check_counts", b"check_counts", "machine_problems", b"machine_problems", "outcome", b"outcome", "reasons", b"reasons", "violations", b"violations"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___RunResult = RunResult
+Global___RunResult: _TypeAlias = RunResult  # noqa: Y015
 
-@typing.final
-class Violation(google.protobuf.message.Message):
+@_typing.final
+class Violation(_message.Message):
     """A node's violation of a requirement in docs/reference/protocol.md."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REQUIREMENT_FIELD_NUMBER: builtins.int
-    STATEMENT_FIELD_NUMBER: builtins.int
-    NODE_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    DESCRIPTION_FIELD_NUMBER: builtins.int
-    COUNT_FIELD_NUMBER: builtins.int
-    EVIDENCE_FIELD_NUMBER: builtins.int
-    OUTPUT_LINES_FIELD_NUMBER: builtins.int
-    requirement: builtins.str
+    REQUIREMENT_FIELD_NUMBER: _builtins.int
+    STATEMENT_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    DESCRIPTION_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    EVIDENCE_FIELD_NUMBER: _builtins.int
+    OUTPUT_LINES_FIELD_NUMBER: _builtins.int
+    requirement: _builtins.str
     """The ID of the violated requirement, for example `G5`."""
-    statement: builtins.str
+    statement: _builtins.str
     """A short summary of the requirement."""
-    node: builtins.str
+    node: _builtins.str
     """The name of the node that violated the requirement."""
-    description: builtins.str
+    description: _builtins.str
     """A human-readable description of the node's incorrect behavior."""
-    count: builtins.int
+    count: _builtins.int
     """The number of times that the node violated the requirement."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time at which the violation occurred."""
 
-    @property
-    def evidence(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Evidence]:
+    @_builtins.property
+    def evidence(self) -> _containers.RepeatedCompositeFieldContainer[Global___Evidence]:
         """The datagrams that demonstrate the violation, oldest first."""
 
-    @property
-    def output_lines(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OutputLine]:
+    @_builtins.property
+    def output_lines(self) -> _containers.RepeatedCompositeFieldContainer[Global___OutputLine]:
         """The lines that the node printed around the time of the last datagram in `evidence`, oldest first. For a node that
         is not a separate process, these are the lines that it would have printed.
         """
@@ -5265,228 +5778,240 @@ class Violation(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        requirement: builtins.str = ...,
-        statement: builtins.str = ...,
-        node: builtins.str = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        description: builtins.str = ...,
-        count: builtins.int = ...,
-        evidence: collections.abc.Iterable[global___Evidence] | None = ...,
-        output_lines: collections.abc.Iterable[global___OutputLine] | None = ...,
+        requirement: _builtins.str = ...,
+        statement: _builtins.str = ...,
+        node: _builtins.str = ...,
+        time: _duration_pb2.Duration | None = ...,
+        description: _builtins.str = ...,
+        count: _builtins.int = ...,
+        evidence: _abc.Iterable[Global___Evidence] | None = ...,
+        output_lines: _abc.Iterable[Global___OutputLine] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["count", b"count", "description", b"description", "evidence", b"evidence", "node", b"node", "output_lines", b"output_lines", "requirement", b"requirement", "statement", b"statement", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["count", b"count", "description", b"description", "evidence", b"evidence", "node", b"node", "output_lines", b"output_lines", "requirement", b"requirement", "statement", b"statement", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Violation = Violation
+Global___Violation: _TypeAlias = Violation  # noqa: Y015
 
-@typing.final
-class OutputLine(google.protobuf.message.Message):
+@_typing.final
+class OutputLine(_message.Message):
     """A line of a node's output."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TIME_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
-    text: builtins.str
+    TIME_FIELD_NUMBER: _builtins.int
+    TEXT_FIELD_NUMBER: _builtins.int
+    text: _builtins.str
     """The content of the line. Long lines are truncated."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time at which the line was printed."""
 
     def __init__(
         self,
         *,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        text: builtins.str = ...,
+        time: _duration_pb2.Duration | None = ...,
+        text: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["text", b"text", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["text", b"text", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___OutputLine = OutputLine
+Global___OutputLine: _TypeAlias = OutputLine  # noqa: Y015
 
-@typing.final
-class Evidence(google.protobuf.message.Message):
+@_typing.final
+class Evidence(_message.Message):
     """A datagram that demonstrates a protocol violation."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TIME_FIELD_NUMBER: builtins.int
-    SENDER_FIELD_NUMBER: builtins.int
-    RECEIVER_FIELD_NUMBER: builtins.int
-    SUMMARY_FIELD_NUMBER: builtins.int
-    PAYLOAD_HEX_FIELD_NUMBER: builtins.int
-    sender: builtins.str
+    TIME_FIELD_NUMBER: _builtins.int
+    SENDER_FIELD_NUMBER: _builtins.int
+    RECEIVER_FIELD_NUMBER: _builtins.int
+    SUMMARY_FIELD_NUMBER: _builtins.int
+    PAYLOAD_HEX_FIELD_NUMBER: _builtins.int
+    sender: _builtins.str
     """The name of the node that sent the datagram."""
-    receiver: builtins.str
+    receiver: _builtins.str
     """The name of the node to which the datagram was sent."""
-    summary: builtins.str
+    summary: _builtins.str
     """A human-readable summary of the datagram's content."""
-    payload_hex: builtins.str
+    payload_hex: _builtins.str
     """The bytes of the datagram, in hexadecimal. Long datagrams are truncated."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The network time at which the datagram was observed."""
 
     def __init__(
         self,
         *,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        sender: builtins.str = ...,
-        receiver: builtins.str = ...,
-        summary: builtins.str = ...,
-        payload_hex: builtins.str = ...,
+        time: _duration_pb2.Duration | None = ...,
+        sender: _builtins.str = ...,
+        receiver: _builtins.str = ...,
+        summary: _builtins.str = ...,
+        payload_hex: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["payload_hex", b"payload_hex", "receiver", b"receiver", "sender", b"sender", "summary", b"summary", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["payload_hex", b"payload_hex", "receiver", b"receiver", "sender", b"sender", "summary", b"summary", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Evidence = Evidence
+Global___Evidence: _TypeAlias = Evidence  # noqa: Y015
 
-@typing.final
-class NetworkReport(google.protobuf.message.Message):
+@_typing.final
+class NetworkReport(_message.Message):
     """Delivery and traffic statistics for a network, measured from its creation or from the end of its warm-up period.
 
     docs/reference/figures.md defines each figure, with its unit, its population and its percentile method. If there were
     no deliveries, the per-delivery ratios are infinite.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    VERSION_FIELD_NUMBER: builtins.int
-    SEED_FIELD_NUMBER: builtins.int
-    ENGINE_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    UP_NODE_COUNT_FIELD_NUMBER: builtins.int
-    RUMOR_COUNT_FIELD_NUMBER: builtins.int
-    DELIVERY_COUNT_FIELD_NUMBER: builtins.int
-    COVERAGE_FIELD_NUMBER: builtins.int
-    RESIDUE_FIELD_NUMBER: builtins.int
-    PACKETS_FIELD_NUMBER: builtins.int
-    LOST_PACKET_COUNT_FIELD_NUMBER: builtins.int
-    PACKETS_PER_DELIVERY_FIELD_NUMBER: builtins.int
-    BYTES_PER_DELIVERY_FIELD_NUMBER: builtins.int
-    BYTES_WITH_HEADERS_PER_DELIVERY_FIELD_NUMBER: builtins.int
-    REDUNDANCY_FIELD_NUMBER: builtins.int
-    MAX_HOPS_FIELD_NUMBER: builtins.int
-    LOWER_BOUND_PAYLOADS_FIELD_NUMBER: builtins.int
-    LOWER_BOUND_HOPS_FIELD_NUMBER: builtins.int
-    LOWER_BOUND_TIME_FIELD_NUMBER: builtins.int
-    RUMORS_PER_DELIVERY_FIELD_NUMBER: builtins.int
-    MAX_PACKETS_PER_NODE_FIELD_NUMBER: builtins.int
-    MEMBERSHIP_FIELD_NUMBER: builtins.int
-    STABLE_FIELD_NUMBER: builtins.int
-    version: builtins.str
+    VERSION_FIELD_NUMBER: _builtins.int
+    SEED_FIELD_NUMBER: _builtins.int
+    ENGINE_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    UP_NODE_COUNT_FIELD_NUMBER: _builtins.int
+    RUMOR_COUNT_FIELD_NUMBER: _builtins.int
+    DELIVERY_COUNT_FIELD_NUMBER: _builtins.int
+    COVERAGE_FIELD_NUMBER: _builtins.int
+    RESIDUE_FIELD_NUMBER: _builtins.int
+    PACKETS_FIELD_NUMBER: _builtins.int
+    LOST_PACKET_COUNT_FIELD_NUMBER: _builtins.int
+    PACKETS_PER_DELIVERY_FIELD_NUMBER: _builtins.int
+    BYTES_PER_DELIVERY_FIELD_NUMBER: _builtins.int
+    BYTES_WITH_HEADERS_PER_DELIVERY_FIELD_NUMBER: _builtins.int
+    REDUNDANCY_FIELD_NUMBER: _builtins.int
+    MAX_HOPS_FIELD_NUMBER: _builtins.int
+    LOWER_BOUND_PAYLOADS_FIELD_NUMBER: _builtins.int
+    LOWER_BOUND_HOPS_FIELD_NUMBER: _builtins.int
+    LOWER_BOUND_TIME_FIELD_NUMBER: _builtins.int
+    RUMORS_PER_DELIVERY_FIELD_NUMBER: _builtins.int
+    MAX_PACKETS_PER_NODE_FIELD_NUMBER: _builtins.int
+    MEMBERSHIP_FIELD_NUMBER: _builtins.int
+    STABLE_FIELD_NUMBER: _builtins.int
+    version: _builtins.str
     """The version of Peerster that produced the report."""
-    seed: builtins.int
+    seed: _builtins.int
     """The seed for all random choices in the network."""
-    engine: global___NetworkEngine.ValueType
+    engine: Global___NetworkEngine.ValueType
     """The engine that ran the nodes."""
-    up_node_count: builtins.int
+    up_node_count: _builtins.int
     """The number of nodes that are running."""
-    rumor_count: builtins.int
+    rumor_count: _builtins.int
     """The number of rumors that were published."""
-    delivery_count: builtins.int
+    delivery_count: _builtins.int
     """The number of deliveries. A delivery is the first time that a node accepts another node's message from a peer."""
-    residue: builtins.float
+    residue: _builtins.float
     """The fraction of pairs of a message and a running node in which the node does not have the message, from 0 to 1."""
-    lost_packet_count: builtins.int
+    lost_packet_count: _builtins.int
     """The number of datagrams that links dropped."""
-    packets_per_delivery: builtins.float
+    packets_per_delivery: _builtins.float
     """The average number of datagrams sent per delivery."""
-    bytes_per_delivery: builtins.float
+    bytes_per_delivery: _builtins.float
     """The average number of bytes sent per delivery, excluding IP and UDP headers."""
-    bytes_with_headers_per_delivery: builtins.float
+    bytes_with_headers_per_delivery: _builtins.float
     """The average number of bytes sent per delivery, including IP and UDP headers."""
-    redundancy: builtins.float
+    redundancy: _builtins.float
     """The relative message redundancy, which is `rumors_per_delivery` minus 1."""
-    max_hops: builtins.int
+    max_hops: _builtins.int
     """The largest number of hops that any rumor traveled to reach a node, or 0 if the number is unknown."""
-    lower_bound_payloads: builtins.int
+    lower_bound_payloads: _builtins.int
     """The minimum number of rumor transmissions that any protocol would need, which is one per rumor for each running
     node other than the publisher.
     """
-    lower_bound_hops: builtins.int
+    lower_bound_hops: _builtins.int
     """The minimum number of hops from the publishers to the farthest nodes that their rumors reached, considering every
     link that existed during the run.
     """
-    rumors_per_delivery: builtins.float
+    rumors_per_delivery: _builtins.float
     """The average number of copies of messages sent per delivery, including lost copies but not route rumors. One datagram
     can carry several copies. NaN if the copies cannot be counted, for example in encrypted datagrams on real sockets.
     """
-    max_packets_per_node: builtins.int
+    max_packets_per_node: _builtins.int
     """The number of datagrams that the busiest running node sent."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The length of the measurement period, in network time."""
 
-    @property
-    def coverage(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___CoverageTime]:
+    @_builtins.property
+    def coverage(self) -> _containers.RepeatedCompositeFieldContainer[Global___CoverageTime]:
         """Nearest-rank percentiles of the latencies of the expected deliveries."""
 
-    @property
-    def packets(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___PacketTotal]:
+    @_builtins.property
+    def packets(self) -> _containers.RepeatedCompositeFieldContainer[Global___PacketTotal]:
         """The total traffic for each packet type."""
 
-    @property
-    def lower_bound_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def lower_bound_time(self) -> _duration_pb2.Duration:
         """The minimum possible time for a rumor to reach the last node, given the links that existed and their minimum delay."""
 
-    @property
-    def membership(self) -> global___MembershipReport:
+    @_builtins.property
+    def membership(self) -> Global___MembershipReport:
         """The accuracy of the member lists. Unset if the network has no membership."""
 
-    @property
-    def stable(self) -> global___StablePairsReport:
+    @_builtins.property
+    def stable(self) -> Global___StablePairsReport:
         """The figures that leave out the downtime of the receivers. Unset unless a node has stopped or joined."""
 
     def __init__(
         self,
         *,
-        version: builtins.str = ...,
-        seed: builtins.int = ...,
-        engine: global___NetworkEngine.ValueType = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
-        up_node_count: builtins.int = ...,
-        rumor_count: builtins.int = ...,
-        delivery_count: builtins.int = ...,
-        coverage: collections.abc.Iterable[global___CoverageTime] | None = ...,
-        residue: builtins.float = ...,
-        packets: collections.abc.Iterable[global___PacketTotal] | None = ...,
-        lost_packet_count: builtins.int = ...,
-        packets_per_delivery: builtins.float = ...,
-        bytes_per_delivery: builtins.float = ...,
-        bytes_with_headers_per_delivery: builtins.float = ...,
-        redundancy: builtins.float = ...,
-        max_hops: builtins.int = ...,
-        lower_bound_payloads: builtins.int = ...,
-        lower_bound_hops: builtins.int = ...,
-        lower_bound_time: google.protobuf.duration_pb2.Duration | None = ...,
-        rumors_per_delivery: builtins.float = ...,
-        max_packets_per_node: builtins.int = ...,
-        membership: global___MembershipReport | None = ...,
-        stable: global___StablePairsReport | None = ...,
+        version: _builtins.str = ...,
+        seed: _builtins.int = ...,
+        engine: Global___NetworkEngine.ValueType = ...,
+        time: _duration_pb2.Duration | None = ...,
+        up_node_count: _builtins.int = ...,
+        rumor_count: _builtins.int = ...,
+        delivery_count: _builtins.int = ...,
+        coverage: _abc.Iterable[Global___CoverageTime] | None = ...,
+        residue: _builtins.float = ...,
+        packets: _abc.Iterable[Global___PacketTotal] | None = ...,
+        lost_packet_count: _builtins.int = ...,
+        packets_per_delivery: _builtins.float = ...,
+        bytes_per_delivery: _builtins.float = ...,
+        bytes_with_headers_per_delivery: _builtins.float = ...,
+        redundancy: _builtins.float = ...,
+        max_hops: _builtins.int = ...,
+        lower_bound_payloads: _builtins.int = ...,
+        lower_bound_hops: _builtins.int = ...,
+        lower_bound_time: _duration_pb2.Duration | None = ...,
+        rumors_per_delivery: _builtins.float = ...,
+        max_packets_per_node: _builtins.int = ...,
+        membership: Global___MembershipReport | None = ...,
+        stable: Global___StablePairsReport | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["lower_bound_time", b"lower_bound_time", "membership", b"membership", "stable", b"stable", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bytes_per_delivery", b"bytes_per_delivery", "bytes_with_headers_per_delivery", b"bytes_with_headers_per_delivery", "coverage", b"coverage", "delivery_count", b"delivery_count", "engine", b"engine", "lost_packet_count", b"lost_packet_count", "lower_bound_hops", b"lower_bound_hops", "lower_bound_payloads", b"lower_bound_payloads", "lower_bound_time", b"lower_bound_time", "max_hops", b"max_hops", "max_packets_per_node", b"max_packets_per_node", "membership", b"membership", "packets", b"packets", "packets_per_delivery", b"packets_per_delivery", "redundancy", b"redundancy", "residue", b"residue", "rumor_count", b"rumor_count", "rumors_per_delivery", b"rumors_per_delivery", "seed", b"seed", "stable", b"stable", "time", b"time", "up_node_count", b"up_node_count", "version", b"version"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["lower_bound_time", b"lower_bound_time", "membership", b"membership", "stable", b"stable", "time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_per_delivery", b"bytes_per_delivery", "bytes_with_headers_per_delivery", b"bytes_with_headers_per_delivery", "coverage", b"coverage", "delivery_count", b"delivery_count", "engine", b"engine", "lost_packet_count", b"lost_packet_count", "lower_bound_hops", b"lower_bound_hops", "lower_bound_payloads", b"lower_bound_payloads", "lower_bound_time", b"lower_bound_time", "max_hops", b"max_hops", "max_packets_per_node", b"max_packets_per_node", "membership", b"membership", "packets", b"packets", "packets_per_delivery", b"packets_per_delivery", "redundancy", b"redundancy", "residue", b"residue", "rumor_count", b"rumor_count", "rumors_per_delivery", b"rumors_per_delivery", "seed", b"seed", "stable", b"stable", "time", b"time", "up_node_count", b"up_node_count", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___NetworkReport = NetworkReport
+Global___NetworkReport: _TypeAlias = NetworkReport  # noqa: Y015
 
-@typing.final
-class StablePairsReport(google.protobuf.message.Message):
+@_typing.final
+class StablePairsReport(_message.Message):
     """The deliveries of the stable pairs. A stable pair is a message and a receiver that ran throughout the 5 seconds after
     the publication of the message, or from the publication until now.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    PAIR_COUNT_FIELD_NUMBER: builtins.int
-    DELIVERED_FRACTION_FIELD_NUMBER: builtins.int
-    MEDIAN_LATENCY_FIELD_NUMBER: builtins.int
-    pair_count: builtins.int
+    PAIR_COUNT_FIELD_NUMBER: _builtins.int
+    DELIVERED_FRACTION_FIELD_NUMBER: _builtins.int
+    MEDIAN_LATENCY_FIELD_NUMBER: _builtins.int
+    pair_count: _builtins.int
     """The number of stable pairs."""
-    delivered_fraction: builtins.float
+    delivered_fraction: _builtins.float
     """The fraction of the pairs that were delivered within the 5 seconds, from 0 to 1. NaN if there are no pairs."""
-    @property
-    def median_latency(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def median_latency(self) -> _duration_pb2.Duration:
         """The median latency of the pairs. Unset if fewer than half of them were delivered within the 5 seconds, or if there
         are no pairs.
         """
@@ -5494,66 +6019,72 @@ class StablePairsReport(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        pair_count: builtins.int = ...,
-        delivered_fraction: builtins.float = ...,
-        median_latency: google.protobuf.duration_pb2.Duration | None = ...,
+        pair_count: _builtins.int = ...,
+        delivered_fraction: _builtins.float = ...,
+        median_latency: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["median_latency", b"median_latency"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["delivered_fraction", b"delivered_fraction", "median_latency", b"median_latency", "pair_count", b"pair_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["median_latency", b"median_latency"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["delivered_fraction", b"delivered_fraction", "median_latency", b"median_latency", "pair_count", b"pair_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___StablePairsReport = StablePairsReport
+Global___StablePairsReport: _TypeAlias = StablePairsReport  # noqa: Y015
 
-@typing.final
-class MembershipReport(google.protobuf.message.Message):
+@_typing.final
+class MembershipReport(_message.Message):
     """The accuracy of the nodes' member lists, compared with the injected faults. An outage lasts while a running node lists
     a member as alive that it cannot reach. See docs/reference/figures.md for the exact definitions.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    DETECTION_TIME_FIELD_NUMBER: builtins.int
-    DETECTION_COUNT_FIELD_NUMBER: builtins.int
-    UNDETECTED_COUNT_FIELD_NUMBER: builtins.int
-    FALSE_FAILURE_COUNT_FIELD_NUMBER: builtins.int
-    MISSING_COUNT_FIELD_NUMBER: builtins.int
-    detection_count: builtins.int
+    DETECTION_TIME_FIELD_NUMBER: _builtins.int
+    DETECTION_COUNT_FIELD_NUMBER: _builtins.int
+    UNDETECTED_COUNT_FIELD_NUMBER: _builtins.int
+    FALSE_FAILURE_COUNT_FIELD_NUMBER: _builtins.int
+    MISSING_COUNT_FIELD_NUMBER: _builtins.int
+    detection_count: _builtins.int
     """The number of outages that ended because the node reported the member as failed or left."""
-    undetected_count: builtins.int
+    undetected_count: _builtins.int
     """The number of outages that have not been detected yet."""
-    false_failure_count: builtins.int
+    false_failure_count: _builtins.int
     """The number of times that a node reported a running, reachable member as failed."""
-    missing_count: builtins.int
+    missing_count: _builtins.int
     """The number of pairs of a node and a reachable member that the node does not list as alive."""
-    @property
-    def detection_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def detection_time(self) -> _duration_pb2.Duration:
         """The duration of the longest outage, whether or not it was detected. Unset if there was no outage."""
 
     def __init__(
         self,
         *,
-        detection_time: google.protobuf.duration_pb2.Duration | None = ...,
-        detection_count: builtins.int = ...,
-        undetected_count: builtins.int = ...,
-        false_failure_count: builtins.int = ...,
-        missing_count: builtins.int = ...,
+        detection_time: _duration_pb2.Duration | None = ...,
+        detection_count: _builtins.int = ...,
+        undetected_count: _builtins.int = ...,
+        false_failure_count: _builtins.int = ...,
+        missing_count: _builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["detection_time", b"detection_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["detection_count", b"detection_count", "detection_time", b"detection_time", "false_failure_count", b"false_failure_count", "missing_count", b"missing_count", "undetected_count", b"undetected_count"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["detection_time", b"detection_time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["detection_count", b"detection_count", "detection_time", b"detection_time", "false_failure_count", b"false_failure_count", "missing_count", b"missing_count", "undetected_count", b"undetected_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___MembershipReport = MembershipReport
+Global___MembershipReport: _TypeAlias = MembershipReport  # noqa: Y015
 
-@typing.final
-class CoverageTime(google.protobuf.message.Message):
+@_typing.final
+class CoverageTime(_message.Message):
     """A percentile of the delivery latency."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    FRACTION_FIELD_NUMBER: builtins.int
-    TIME_FIELD_NUMBER: builtins.int
-    fraction: builtins.float
+    FRACTION_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    fraction: _builtins.float
     """The fraction of all expected deliveries, from 0 to 1."""
-    @property
-    def time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
         """The latency within which this fraction of the expected deliveries happened. Unset if the fraction has not been
         reached yet.
         """
@@ -5561,65 +6092,72 @@ class CoverageTime(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        fraction: builtins.float = ...,
-        time: google.protobuf.duration_pb2.Duration | None = ...,
+        fraction: _builtins.float = ...,
+        time: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["fraction", b"fraction", "time", b"time"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["fraction", b"fraction", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___CoverageTime = CoverageTime
+Global___CoverageTime: _TypeAlias = CoverageTime  # noqa: Y015
 
-@typing.final
-class GetFailureReportRequest(google.protobuf.message.Message):
+@_typing.final
+class GetFailureReportRequest(_message.Message):
     """Request message for NetworkService.GetFailureReport."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    FORMAT_FIELD_NUMBER: builtins.int
-    EXPECTED_DIGEST_FIELD_NUMBER: builtins.int
-    TEST_ERROR_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    FORMAT_FIELD_NUMBER: _builtins.int
+    EXPECTED_DIGEST_FIELD_NUMBER: _builtins.int
+    TEST_ERROR_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
-    format: global___FailureReportFormat.ValueType
+    format: Global___FailureReportFormat.ValueType
     """Optional. The form of the response's `text`. The default is the summary."""
-    expected_digest: builtins.str
+    expected_digest: _builtins.str
     """Optional. The `digest` of an earlier run that this run is meant to replay."""
-    test_error: builtins.str
+    test_error: _builtins.str
     """Optional. The error with which the test failed. The diagram ends with its first lines, and shows up to 4,000
     characters on hover. The other forms ignore this field.
     """
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
-        format: global___FailureReportFormat.ValueType = ...,
-        expected_digest: builtins.str = ...,
-        test_error: builtins.str = ...,
+        network: _builtins.str = ...,
+        format: Global___FailureReportFormat.ValueType = ...,
+        expected_digest: _builtins.str = ...,
+        test_error: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["expected_digest", b"expected_digest", "format", b"format", "network", b"network", "test_error", b"test_error"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_digest", b"expected_digest", "format", b"format", "network", b"network", "test_error", b"test_error"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetFailureReportRequest = GetFailureReportRequest
+Global___GetFailureReportRequest: _TypeAlias = GetFailureReportRequest  # noqa: Y015
 
-@typing.final
-class GetFailureReportResponse(google.protobuf.message.Message):
+@_typing.final
+class GetFailureReportResponse(_message.Message):
     """Response message for NetworkService.GetFailureReport."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    TEXT_FIELD_NUMBER: builtins.int
-    DIGEST_FIELD_NUMBER: builtins.int
-    REPLAY_NOTICE_FIELD_NUMBER: builtins.int
-    SHRINK_COMMAND_FIELD_NUMBER: builtins.int
-    text: builtins.str
+    TEXT_FIELD_NUMBER: _builtins.int
+    DIGEST_FIELD_NUMBER: _builtins.int
+    REPLAY_NOTICE_FIELD_NUMBER: _builtins.int
+    SHRINK_COMMAND_FIELD_NUMBER: _builtins.int
+    text: _builtins.str
     """The report in the requested form, which has less than 4 MiB. The details of each form may change."""
-    digest: builtins.str
+    digest: _builtins.str
     """A short hash of the sends, deliveries and faults so far, in hexadecimal. Log lines and reads do not affect the hash.
     Empty unless the network is emulated.
     """
-    replay_notice: builtins.str
+    replay_notice: _builtins.str
     """If `digest` differs from the request's `expected_digest`, a notice for the user that names the usual causes."""
-    shrink_command: builtins.str
+    shrink_command: _builtins.str
     """The start of a shell command that shrinks the network's random faults, such as `peerster network shrink --`. Append
     a space and the test's replay command, which on Windows must be quoted as one word. Empty if the network has had no
     random faults, or if the server was not started by `peerster network serve`.
@@ -5627,47 +6165,55 @@ class GetFailureReportResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        text: builtins.str = ...,
-        digest: builtins.str = ...,
-        replay_notice: builtins.str = ...,
-        shrink_command: builtins.str = ...,
+        text: _builtins.str = ...,
+        digest: _builtins.str = ...,
+        replay_notice: _builtins.str = ...,
+        shrink_command: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["digest", b"digest", "replay_notice", b"replay_notice", "shrink_command", b"shrink_command", "text", b"text"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["digest", b"digest", "replay_notice", b"replay_notice", "shrink_command", b"shrink_command", "text", b"text"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetFailureReportResponse = GetFailureReportResponse
+Global___GetFailureReportResponse: _TypeAlias = GetFailureReportResponse  # noqa: Y015
 
-@typing.final
-class GetReplayRequest(google.protobuf.message.Message):
+@_typing.final
+class GetReplayRequest(_message.Message):
     """Request message for NetworkService.GetReplay."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    network: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
     def __init__(
         self,
         *,
-        network: builtins.str = ...,
+        network: _builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetReplayRequest = GetReplayRequest
+Global___GetReplayRequest: _TypeAlias = GetReplayRequest  # noqa: Y015
 
-@typing.final
-class GetReplayResponse(google.protobuf.message.Message):
+@_typing.final
+class GetReplayResponse(_message.Message):
     """Response message for NetworkService.GetReplay."""
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    REPLAY_FIELD_NUMBER: builtins.int
-    OMITTED_FIELD_NUMBER: builtins.int
-    @property
-    def replay(self) -> global___Replay:
+    REPLAY_FIELD_NUMBER: _builtins.int
+    OMITTED_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def replay(self) -> Global___Replay:
         """The data that is needed to reproduce the run so far."""
 
-    @property
-    def omitted(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    @_builtins.property
+    def omitted(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Descriptions of the operations that the replay cannot reproduce, such as file searches. If empty, the replay
         reproduces the run exactly.
         """
@@ -5675,51 +6221,57 @@ class GetReplayResponse(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        replay: global___Replay | None = ...,
-        omitted: collections.abc.Iterable[builtins.str] | None = ...,
+        replay: Global___Replay | None = ...,
+        omitted: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["replay", b"replay"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["omitted", b"omitted", "replay", b"replay"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["replay", b"replay"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["omitted", b"omitted", "replay", b"replay"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___GetReplayResponse = GetReplayResponse
+Global___GetReplayResponse: _TypeAlias = GetReplayResponse  # noqa: Y015
 
-@typing.final
-class Replay(google.protobuf.message.Message):
+@_typing.final
+class Replay(_message.Message):
     """A recording of an emulated run.
 
     To reproduce the run, call CreateNetwork with `network`, call RunTimeline with `actions` and `defer_validation`, and
     then call Advance with `end_time`.
     """
 
-    DESCRIPTOR: google.protobuf.descriptor.Descriptor
+    DESCRIPTOR: _descriptor.Descriptor
 
-    NETWORK_FIELD_NUMBER: builtins.int
-    ACTIONS_FIELD_NUMBER: builtins.int
-    END_TIME_FIELD_NUMBER: builtins.int
-    DIGEST_FIELD_NUMBER: builtins.int
-    digest: builtins.str
+    NETWORK_FIELD_NUMBER: _builtins.int
+    ACTIONS_FIELD_NUMBER: _builtins.int
+    END_TIME_FIELD_NUMBER: _builtins.int
+    DIGEST_FIELD_NUMBER: _builtins.int
+    digest: _builtins.str
     """The digest of the run up to `end_time`. Empty if the network was created without `digest`."""
-    @property
-    def network(self) -> global___CreateNetworkRequest:
+    @_builtins.property
+    def network(self) -> Global___CreateNetworkRequest:
         """The request that created the network, including the seed that was used."""
 
-    @property
-    def actions(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
+    @_builtins.property
+    def actions(self) -> _containers.RepeatedCompositeFieldContainer[Global___TimelineEntry]:
         """The commands that were applied to the network, with times relative to its creation."""
 
-    @property
-    def end_time(self) -> google.protobuf.duration_pb2.Duration:
+    @_builtins.property
+    def end_time(self) -> _duration_pb2.Duration:
         """The network time at which the recording ends."""
 
     def __init__(
         self,
         *,
-        network: global___CreateNetworkRequest | None = ...,
-        actions: collections.abc.Iterable[global___TimelineEntry] | None = ...,
-        end_time: google.protobuf.duration_pb2.Duration | None = ...,
-        digest: builtins.str = ...,
+        network: Global___CreateNetworkRequest | None = ...,
+        actions: _abc.Iterable[Global___TimelineEntry] | None = ...,
+        end_time: _duration_pb2.Duration | None = ...,
+        digest: _builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["end_time", b"end_time", "network", b"network"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["actions", b"actions", "digest", b"digest", "end_time", b"end_time", "network", b"network"]) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["end_time", b"end_time", "network", b"network"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["actions", b"actions", "digest", b"digest", "end_time", b"end_time", "network", b"network"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-global___Replay = Replay
+Global___Replay: _TypeAlias = Replay  # noqa: Y015

@@ -5,7 +5,7 @@ import warnings
 
 from peerster.v1alpha import network_pb2 as peerster_dot_v1alpha_dot_network__pb2
 
-GRPC_GENERATED_VERSION = '1.71.2'
+GRPC_GENERATED_VERSION = '1.86.1'
 GRPC_VERSION = grpc.__version__
 _version_not_supported = False
 
@@ -18,14 +18,14 @@ except ImportError:
 if _version_not_supported:
     raise RuntimeError(
         f'The grpc package installed is at version {GRPC_VERSION},'
-        + f' but the generated code in peerster/v1alpha/network_pb2_grpc.py depends on'
+        + ' but the generated code in peerster/v1alpha/network_pb2_grpc.py depends on'
         + f' grpcio>={GRPC_GENERATED_VERSION}.'
         + f' Please upgrade your grpc module to grpcio>={GRPC_GENERATED_VERSION}'
         + f' or downgrade your generated code using grpcio-tools<={GRPC_VERSION}.'
     )
 
 
-class NetworkServiceStub(object):
+class NetworkServiceStub:
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread.
     """
 
@@ -202,7 +202,7 @@ class NetworkServiceStub(object):
                 _registered_method=True)
 
 
-class NetworkServiceServicer(object):
+class NetworkServiceServicer:
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread.
     """
 
@@ -829,7 +829,7 @@ def add_NetworkServiceServicer_to_server(servicer, server):
 
 
  # This class is part of an EXPERIMENTAL API.
-class NetworkService(object):
+class NetworkService:
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread.
     """
 

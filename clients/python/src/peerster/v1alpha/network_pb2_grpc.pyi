@@ -51,28 +51,37 @@ command-line users. The following errors are common to many methods and are not 
 - INTERNAL (INTERNAL): The server encountered an unexpected error. See the server's standard error for details.
 """
 
-import abc
-import collections.abc
-import grpc
-import grpc.aio
-import peerster.v1alpha.network_pb2
-import typing
+from collections import abc as _abc
+from grpc import aio as _aio
+from peerster.v1alpha import network_pb2 as _network_pb2
+import abc as _abc_1
+import grpc as _grpc
+import sys
+import typing as _typing
 
-_T = typing.TypeVar("_T")
+if sys.version_info >= (3, 11):
+    from typing import Self as _Self
+else:
+    from typing_extensions import Self as _Self
 
-class _MaybeAsyncIterator(collections.abc.AsyncIterator[_T], collections.abc.Iterator[_T], metaclass=abc.ABCMeta): ...
+_T = _typing.TypeVar("_T")
 
-class _ServicerContext(grpc.ServicerContext, grpc.aio.ServicerContext):  # type: ignore[misc, type-arg]
+class _MaybeAsyncIterator(_abc.AsyncIterator[_T], _abc.Iterator[_T], metaclass=_abc_1.ABCMeta): ...
+
+class _ServicerContext(_grpc.ServicerContext, _aio.ServicerContext):  # type: ignore[misc, type-arg]
     ...
+
+GRPC_GENERATED_VERSION: str
+GRPC_VERSION: str
 
 class NetworkServiceStub:
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread."""
 
-    def __init__(self, channel: typing.Union[grpc.Channel, grpc.aio.Channel]) -> None: ...
-    CreateNetwork: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.CreateNetworkRequest,
-        peerster.v1alpha.network_pb2.CreateNetworkResponse,
-    ]
+    @_typing.overload
+    def __new__(cls, channel: _grpc.Channel) -> _Self: ...
+    @_typing.overload
+    def __new__(cls, channel: _aio.Channel) -> NetworkServiceAsyncStub: ...
+    CreateNetwork: _grpc.UnaryUnaryMultiCallable[_network_pb2.CreateNetworkRequest, _network_pb2.CreateNetworkResponse]
     """Creates a network and starts its nodes.
 
     If the call fails or is canceled, the server removes the partially created network.
@@ -90,43 +99,19 @@ class NetworkServiceStub:
       and the caller lacks the `admin` scope.
     - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
     """
-
-    ListNetworks: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListNetworksRequest,
-        peerster.v1alpha.network_pb2.ListNetworksResponse,
-    ]
+    ListNetworks: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListNetworksRequest, _network_pb2.ListNetworksResponse]
     """Lists the networks on the server. Temporary networks are omitted unless they are requested by name."""
-
-    GetNetwork: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetNetworkRequest,
-        peerster.v1alpha.network_pb2.GetNetworkResponse,
-    ]
+    GetNetwork: _grpc.UnaryUnaryMultiCallable[_network_pb2.GetNetworkRequest, _network_pb2.GetNetworkResponse]
     """Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links."""
-
-    DeleteNetwork: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.DeleteNetworkRequest,
-        peerster.v1alpha.network_pb2.DeleteNetworkResponse,
-    ]
+    DeleteNetwork: _grpc.UnaryUnaryMultiCallable[_network_pb2.DeleteNetworkRequest, _network_pb2.DeleteNetworkResponse]
     """Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
     creation is canceled.
     """
-
-    ListNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListNodesRequest,
-        peerster.v1alpha.network_pb2.ListNodesResponse,
-    ]
+    ListNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListNodesRequest, _network_pb2.ListNodesResponse]
     """Lists the nodes of a network in the order in which they were added. Removed nodes are omitted."""
-
-    ListLinks: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListLinksRequest,
-        peerster.v1alpha.network_pb2.ListLinksResponse,
-    ]
+    ListLinks: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListLinksRequest, _network_pb2.ListLinksResponse]
     """Lists the links of a network. Each link appears once."""
-
-    AddNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AddNodesRequest,
-        peerster.v1alpha.network_pb2.AddNodesResponse,
-    ]
+    AddNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.AddNodesRequest, _network_pb2.AddNodesResponse]
     """Adds nodes to a network and links them to the specified neighbors.
 
     Errors:
@@ -140,11 +125,7 @@ class NetworkServiceStub:
     - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
       in the request remain without links, and the nodes after it are not added.
     """
-
-    RemoveNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RemoveNodesRequest,
-        peerster.v1alpha.network_pb2.RemoveNodesResponse,
-    ]
+    RemoveNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.RemoveNodesRequest, _network_pb2.RemoveNodesResponse]
     """Stops nodes and permanently removes them from the network.
 
     With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
@@ -152,22 +133,14 @@ class NetworkServiceStub:
 
     The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
     """
-
-    CrashNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.CrashNodesRequest,
-        peerster.v1alpha.network_pb2.CrashNodesResponse,
-    ]
+    CrashNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.CrashNodesRequest, _network_pb2.CrashNodesResponse]
     """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
     """
-
-    RestartNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RestartNodesRequest,
-        peerster.v1alpha.network_pb2.RestartNodesResponse,
-    ]
+    RestartNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.RestartNodesRequest, _network_pb2.RestartNodesResponse]
     """Restarts nodes. Nodes that are up or paused are crashed first.
 
     By default, the nodes lose their in-memory state.
@@ -177,11 +150,7 @@ class NetworkServiceStub:
     - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
       as a process. No node is changed.
     """
-
-    PauseNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.PauseNodesRequest,
-        peerster.v1alpha.network_pb2.PauseNodesResponse,
-    ]
+    PauseNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.PauseNodesRequest, _network_pb2.PauseNodesResponse]
     """Suspends nodes until ResumeNodes is called.
 
     Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
@@ -190,33 +159,21 @@ class NetworkServiceStub:
 
     - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
     """
-
-    ResumeNodes: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ResumeNodesRequest,
-        peerster.v1alpha.network_pb2.ResumeNodesResponse,
-    ]
+    ResumeNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.ResumeNodesRequest, _network_pb2.ResumeNodesResponse]
     """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
     """
-
-    AddLinks: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AddLinksRequest,
-        peerster.v1alpha.network_pb2.AddLinksResponse,
-    ]
+    AddLinks: _grpc.UnaryUnaryMultiCallable[_network_pb2.AddLinksRequest, _network_pb2.AddLinksResponse]
     """Adds links between nodes. The two nodes of each link become peers of each other.
 
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
     """
-
-    RemoveLinks: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RemoveLinksRequest,
-        peerster.v1alpha.network_pb2.RemoveLinksResponse,
-    ]
+    RemoveLinks: _grpc.UnaryUnaryMultiCallable[_network_pb2.RemoveLinksRequest, _network_pb2.RemoveLinksResponse]
     """Removes links between nodes. The two nodes of each link remove each other from their peer lists.
 
     To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
@@ -226,11 +183,7 @@ class NetworkServiceStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
     - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
     """
-
-    MoveNode: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.MoveNodeRequest,
-        peerster.v1alpha.network_pb2.MoveNodeResponse,
-    ]
+    MoveNode: _grpc.UnaryUnaryMultiCallable[_network_pb2.MoveNodeRequest, _network_pb2.MoveNodeResponse]
     """Places a node, or starts to move it, in a network that has a `radio_range`. The call does not wait for the arrival.
 
     Two placed nodes are linked when they come within range of each other, and unlinked when they leave the range. In
@@ -241,11 +194,7 @@ class NetworkServiceStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): A coordinate or the speed is out of range.
     - FAILED_PRECONDITION (INVALID_STATE): The network has no radio range, or `speed` is set and the node has no position.
     """
-
-    AddFaults: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AddFaultsRequest,
-        peerster.v1alpha.network_pb2.AddFaultsResponse,
-    ]
+    AddFaults: _grpc.UnaryUnaryMultiCallable[_network_pb2.AddFaultsRequest, _network_pb2.AddFaultsResponse]
     """Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
 
     Errors:
@@ -255,28 +204,16 @@ class NetworkServiceStub:
     - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
     - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
     """
-
-    HealFaults: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.HealFaultsRequest,
-        peerster.v1alpha.network_pb2.HealFaultsResponse,
-    ]
+    HealFaults: _grpc.UnaryUnaryMultiCallable[_network_pb2.HealFaultsRequest, _network_pb2.HealFaultsResponse]
     """Heals the specified faults, or all active faults. Faults that have already ended are ignored.
 
     Errors:
 
     - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
     """
-
-    ListFaults: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListFaultsRequest,
-        peerster.v1alpha.network_pb2.ListFaultsResponse,
-    ]
+    ListFaults: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListFaultsRequest, _network_pb2.ListFaultsResponse]
     """Lists the active faults of a network."""
-
-    RunTimeline: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RunTimelineRequest,
-        peerster.v1alpha.network_pb2.RunTimelineResponse,
-    ]
+    RunTimeline: _grpc.UnaryUnaryMultiCallable[_network_pb2.RunTimelineRequest, _network_pb2.RunTimelineResponse]
     """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
     The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
@@ -293,22 +230,14 @@ class NetworkServiceStub:
       or no positive duration.
     - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
     """
-
-    Advance: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AdvanceRequest,
-        peerster.v1alpha.network_pb2.AdvanceResponse,
-    ]
+    Advance: _grpc.UnaryUnaryMultiCallable[_network_pb2.AdvanceRequest, _network_pb2.AdvanceResponse]
     """Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
     """
-
-    RunUntil: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RunUntilRequest,
-        peerster.v1alpha.network_pb2.RunUntilResponse,
-    ]
+    RunUntil: _grpc.UnaryUnaryMultiCallable[_network_pb2.RunUntilRequest, _network_pb2.RunUntilResponse]
     """Runs the network until a condition is met or the timeout expires.
 
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
@@ -318,11 +247,7 @@ class NetworkServiceStub:
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     """
-
-    RunEventLoop: grpc.StreamStreamMultiCallable[
-        peerster.v1alpha.network_pb2.RunEventLoopRequest,
-        peerster.v1alpha.network_pb2.RunEventLoopResponse,
-    ]
+    RunEventLoop: _grpc.StreamStreamMultiCallable[_network_pb2.RunEventLoopRequest, _network_pb2.RunEventLoopResponse]
     """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
     this method, and a loop exists as long as its stream.
 
@@ -338,11 +263,7 @@ class NetworkServiceStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
     """
-
-    SetSpeed: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.SetSpeedRequest,
-        peerster.v1alpha.network_pb2.SetSpeedResponse,
-    ]
+    SetSpeed: _grpc.UnaryUnaryMultiCallable[_network_pb2.SetSpeedRequest, _network_pb2.SetSpeedResponse]
     """Sets the rate at which the virtual time of an emulated network advances.
 
     If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
@@ -353,11 +274,7 @@ class NetworkServiceStub:
     - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
     - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
     """
-
-    AwaitConverged: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AwaitConvergedRequest,
-        peerster.v1alpha.network_pb2.AwaitConvergedResponse,
-    ]
+    AwaitConverged: _grpc.UnaryUnaryMultiCallable[_network_pb2.AwaitConvergedRequest, _network_pb2.AwaitConvergedResponse]
     """Waits until the network has converged.
 
     A network has converged when the effects of all earlier calls have settled:
@@ -389,11 +306,7 @@ class NetworkServiceStub:
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
     """
-
-    WatchNetwork: grpc.UnaryStreamMultiCallable[
-        peerster.v1alpha.network_pb2.WatchNetworkRequest,
-        peerster.v1alpha.network_pb2.WatchNetworkResponse,
-    ]
+    WatchNetwork: _grpc.UnaryStreamMultiCallable[_network_pb2.WatchNetworkRequest, _network_pb2.WatchNetworkResponse]
     """Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 
     The first response is always `subscribed`. The network starts recording events when it is first watched and retains
@@ -405,11 +318,7 @@ class NetworkServiceStub:
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
     - UNAVAILABLE (CLOSED): The network was deleted.
     """
-
-    Explain: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ExplainRequest,
-        peerster.v1alpha.network_pb2.ExplainResponse,
-    ]
+    Explain: _grpc.UnaryUnaryMultiCallable[_network_pb2.ExplainRequest, _network_pb2.ExplainResponse]
     """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
     has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
@@ -427,30 +336,18 @@ class NetworkServiceStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
     - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
     """
-
-    ListRumors: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListRumorsRequest,
-        peerster.v1alpha.network_pb2.ListRumorsResponse,
-    ]
+    ListRumors: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListRumorsRequest, _network_pb2.ListRumorsResponse]
     """Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
     rumor.
     """
-
-    GetRumor: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetRumorRequest,
-        peerster.v1alpha.network_pb2.GetRumorResponse,
-    ]
+    GetRumor: _grpc.UnaryUnaryMultiCallable[_network_pb2.GetRumorRequest, _network_pb2.GetRumorResponse]
     """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
     """
-
-    ListOutputLines: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListOutputLinesRequest,
-        peerster.v1alpha.network_pb2.ListOutputLinesResponse,
-    ]
+    ListOutputLines: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListOutputLinesRequest, _network_pb2.ListOutputLinesResponse]
     """Returns the most recent lines of a node's output.
 
     For a node that is not a separate process, the call returns the lines that the node would have printed as a
@@ -461,11 +358,7 @@ class NetworkServiceStub:
     - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
       `max_output_lines`.
     """
-
-    ListNodeFailures: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListNodeFailuresRequest,
-        peerster.v1alpha.network_pb2.ListNodeFailuresResponse,
-    ]
+    ListNodeFailures: _grpc.UnaryUnaryMultiCallable[_network_pb2.ListNodeFailuresRequest, _network_pb2.ListNodeFailuresResponse]
     """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
     for each entry, except the exits that the test expects.
 
@@ -477,21 +370,13 @@ class NetworkServiceStub:
     `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
     not listed.
     """
-
-    GetReport: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetReportRequest,
-        peerster.v1alpha.network_pb2.GetReportResponse,
-    ]
+    GetReport: _grpc.UnaryUnaryMultiCallable[_network_pb2.GetReportRequest, _network_pb2.GetReportResponse]
     """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
 
     The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
     If the caller has made a scheduled action impossible, the outcome is INVALID.
     """
-
-    GetReplay: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetReplayRequest,
-        peerster.v1alpha.network_pb2.GetReplayResponse,
-    ]
+    GetReplay: _grpc.UnaryUnaryMultiCallable[_network_pb2.GetReplayRequest, _network_pb2.GetReplayResponse]
     """Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
 
     Errors:
@@ -500,24 +385,19 @@ class NetworkServiceStub:
     - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
       10,000 commands.
     """
-
-    GetFailureReport: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetFailureReportRequest,
-        peerster.v1alpha.network_pb2.GetFailureReportResponse,
-    ]
+    GetFailureReport: _grpc.UnaryUnaryMultiCallable[_network_pb2.GetFailureReportRequest, _network_pb2.GetFailureReportResponse]
     """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
     and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
     the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
     member changes and the convergence. The call does not affect the run.
     """
 
-class NetworkServiceAsyncStub:
+@_typing.type_check_only
+class NetworkServiceAsyncStub(NetworkServiceStub):
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread."""
 
-    CreateNetwork: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.CreateNetworkRequest,
-        peerster.v1alpha.network_pb2.CreateNetworkResponse,
-    ]
+    def __init__(self, channel: _aio.Channel) -> None: ...
+    CreateNetwork: _aio.UnaryUnaryMultiCallable[_network_pb2.CreateNetworkRequest, _network_pb2.CreateNetworkResponse]  # type: ignore[assignment]
     """Creates a network and starts its nodes.
 
     If the call fails or is canceled, the server removes the partially created network.
@@ -535,43 +415,19 @@ class NetworkServiceAsyncStub:
       and the caller lacks the `admin` scope.
     - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
     """
-
-    ListNetworks: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListNetworksRequest,
-        peerster.v1alpha.network_pb2.ListNetworksResponse,
-    ]
+    ListNetworks: _aio.UnaryUnaryMultiCallable[_network_pb2.ListNetworksRequest, _network_pb2.ListNetworksResponse]  # type: ignore[assignment]
     """Lists the networks on the server. Temporary networks are omitted unless they are requested by name."""
-
-    GetNetwork: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetNetworkRequest,
-        peerster.v1alpha.network_pb2.GetNetworkResponse,
-    ]
+    GetNetwork: _aio.UnaryUnaryMultiCallable[_network_pb2.GetNetworkRequest, _network_pb2.GetNetworkResponse]  # type: ignore[assignment]
     """Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links."""
-
-    DeleteNetwork: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.DeleteNetworkRequest,
-        peerster.v1alpha.network_pb2.DeleteNetworkResponse,
-    ]
+    DeleteNetwork: _aio.UnaryUnaryMultiCallable[_network_pb2.DeleteNetworkRequest, _network_pb2.DeleteNetworkResponse]  # type: ignore[assignment]
     """Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
     creation is canceled.
     """
-
-    ListNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListNodesRequest,
-        peerster.v1alpha.network_pb2.ListNodesResponse,
-    ]
+    ListNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.ListNodesRequest, _network_pb2.ListNodesResponse]  # type: ignore[assignment]
     """Lists the nodes of a network in the order in which they were added. Removed nodes are omitted."""
-
-    ListLinks: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListLinksRequest,
-        peerster.v1alpha.network_pb2.ListLinksResponse,
-    ]
+    ListLinks: _aio.UnaryUnaryMultiCallable[_network_pb2.ListLinksRequest, _network_pb2.ListLinksResponse]  # type: ignore[assignment]
     """Lists the links of a network. Each link appears once."""
-
-    AddNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AddNodesRequest,
-        peerster.v1alpha.network_pb2.AddNodesResponse,
-    ]
+    AddNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.AddNodesRequest, _network_pb2.AddNodesResponse]  # type: ignore[assignment]
     """Adds nodes to a network and links them to the specified neighbors.
 
     Errors:
@@ -585,11 +441,7 @@ class NetworkServiceAsyncStub:
     - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
       in the request remain without links, and the nodes after it are not added.
     """
-
-    RemoveNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RemoveNodesRequest,
-        peerster.v1alpha.network_pb2.RemoveNodesResponse,
-    ]
+    RemoveNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.RemoveNodesRequest, _network_pb2.RemoveNodesResponse]  # type: ignore[assignment]
     """Stops nodes and permanently removes them from the network.
 
     With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
@@ -597,22 +449,14 @@ class NetworkServiceAsyncStub:
 
     The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
     """
-
-    CrashNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.CrashNodesRequest,
-        peerster.v1alpha.network_pb2.CrashNodesResponse,
-    ]
+    CrashNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.CrashNodesRequest, _network_pb2.CrashNodesResponse]  # type: ignore[assignment]
     """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
     """
-
-    RestartNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RestartNodesRequest,
-        peerster.v1alpha.network_pb2.RestartNodesResponse,
-    ]
+    RestartNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.RestartNodesRequest, _network_pb2.RestartNodesResponse]  # type: ignore[assignment]
     """Restarts nodes. Nodes that are up or paused are crashed first.
 
     By default, the nodes lose their in-memory state.
@@ -622,11 +466,7 @@ class NetworkServiceAsyncStub:
     - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
       as a process. No node is changed.
     """
-
-    PauseNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.PauseNodesRequest,
-        peerster.v1alpha.network_pb2.PauseNodesResponse,
-    ]
+    PauseNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.PauseNodesRequest, _network_pb2.PauseNodesResponse]  # type: ignore[assignment]
     """Suspends nodes until ResumeNodes is called.
 
     Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
@@ -635,33 +475,21 @@ class NetworkServiceAsyncStub:
 
     - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
     """
-
-    ResumeNodes: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ResumeNodesRequest,
-        peerster.v1alpha.network_pb2.ResumeNodesResponse,
-    ]
+    ResumeNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.ResumeNodesRequest, _network_pb2.ResumeNodesResponse]  # type: ignore[assignment]
     """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
     Errors:
 
     - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
     """
-
-    AddLinks: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AddLinksRequest,
-        peerster.v1alpha.network_pb2.AddLinksResponse,
-    ]
+    AddLinks: _aio.UnaryUnaryMultiCallable[_network_pb2.AddLinksRequest, _network_pb2.AddLinksResponse]  # type: ignore[assignment]
     """Adds links between nodes. The two nodes of each link become peers of each other.
 
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
     """
-
-    RemoveLinks: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RemoveLinksRequest,
-        peerster.v1alpha.network_pb2.RemoveLinksResponse,
-    ]
+    RemoveLinks: _aio.UnaryUnaryMultiCallable[_network_pb2.RemoveLinksRequest, _network_pb2.RemoveLinksResponse]  # type: ignore[assignment]
     """Removes links between nodes. The two nodes of each link remove each other from their peer lists.
 
     To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
@@ -671,11 +499,7 @@ class NetworkServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
     - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
     """
-
-    MoveNode: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.MoveNodeRequest,
-        peerster.v1alpha.network_pb2.MoveNodeResponse,
-    ]
+    MoveNode: _aio.UnaryUnaryMultiCallable[_network_pb2.MoveNodeRequest, _network_pb2.MoveNodeResponse]  # type: ignore[assignment]
     """Places a node, or starts to move it, in a network that has a `radio_range`. The call does not wait for the arrival.
 
     Two placed nodes are linked when they come within range of each other, and unlinked when they leave the range. In
@@ -686,11 +510,7 @@ class NetworkServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): A coordinate or the speed is out of range.
     - FAILED_PRECONDITION (INVALID_STATE): The network has no radio range, or `speed` is set and the node has no position.
     """
-
-    AddFaults: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AddFaultsRequest,
-        peerster.v1alpha.network_pb2.AddFaultsResponse,
-    ]
+    AddFaults: _aio.UnaryUnaryMultiCallable[_network_pb2.AddFaultsRequest, _network_pb2.AddFaultsResponse]  # type: ignore[assignment]
     """Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
 
     Errors:
@@ -700,28 +520,16 @@ class NetworkServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
     - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
     """
-
-    HealFaults: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.HealFaultsRequest,
-        peerster.v1alpha.network_pb2.HealFaultsResponse,
-    ]
+    HealFaults: _aio.UnaryUnaryMultiCallable[_network_pb2.HealFaultsRequest, _network_pb2.HealFaultsResponse]  # type: ignore[assignment]
     """Heals the specified faults, or all active faults. Faults that have already ended are ignored.
 
     Errors:
 
     - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
     """
-
-    ListFaults: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListFaultsRequest,
-        peerster.v1alpha.network_pb2.ListFaultsResponse,
-    ]
+    ListFaults: _aio.UnaryUnaryMultiCallable[_network_pb2.ListFaultsRequest, _network_pb2.ListFaultsResponse]  # type: ignore[assignment]
     """Lists the active faults of a network."""
-
-    RunTimeline: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RunTimelineRequest,
-        peerster.v1alpha.network_pb2.RunTimelineResponse,
-    ]
+    RunTimeline: _aio.UnaryUnaryMultiCallable[_network_pb2.RunTimelineRequest, _network_pb2.RunTimelineResponse]  # type: ignore[assignment]
     """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
     The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
@@ -738,22 +546,14 @@ class NetworkServiceAsyncStub:
       or no positive duration.
     - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
     """
-
-    Advance: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AdvanceRequest,
-        peerster.v1alpha.network_pb2.AdvanceResponse,
-    ]
+    Advance: _aio.UnaryUnaryMultiCallable[_network_pb2.AdvanceRequest, _network_pb2.AdvanceResponse]  # type: ignore[assignment]
     """Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
     """
-
-    RunUntil: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.RunUntilRequest,
-        peerster.v1alpha.network_pb2.RunUntilResponse,
-    ]
+    RunUntil: _aio.UnaryUnaryMultiCallable[_network_pb2.RunUntilRequest, _network_pb2.RunUntilResponse]  # type: ignore[assignment]
     """Runs the network until a condition is met or the timeout expires.
 
     A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
@@ -763,11 +563,7 @@ class NetworkServiceAsyncStub:
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     """
-
-    RunEventLoop: grpc.aio.StreamStreamMultiCallable[
-        peerster.v1alpha.network_pb2.RunEventLoopRequest,
-        peerster.v1alpha.network_pb2.RunEventLoopResponse,
-    ]
+    RunEventLoop: _aio.StreamStreamMultiCallable[_network_pb2.RunEventLoopRequest, _network_pb2.RunEventLoopResponse]  # type: ignore[assignment]
     """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
     this method, and a loop exists as long as its stream.
 
@@ -783,11 +579,7 @@ class NetworkServiceAsyncStub:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
     """
-
-    SetSpeed: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.SetSpeedRequest,
-        peerster.v1alpha.network_pb2.SetSpeedResponse,
-    ]
+    SetSpeed: _aio.UnaryUnaryMultiCallable[_network_pb2.SetSpeedRequest, _network_pb2.SetSpeedResponse]  # type: ignore[assignment]
     """Sets the rate at which the virtual time of an emulated network advances.
 
     If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
@@ -798,11 +590,7 @@ class NetworkServiceAsyncStub:
     - FAILED_PRECONDITION (INVALID_STATE): The speed is positive, and the run has reached `Network.end_time`.
     - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
     """
-
-    AwaitConverged: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.AwaitConvergedRequest,
-        peerster.v1alpha.network_pb2.AwaitConvergedResponse,
-    ]
+    AwaitConverged: _aio.UnaryUnaryMultiCallable[_network_pb2.AwaitConvergedRequest, _network_pb2.AwaitConvergedResponse]  # type: ignore[assignment]
     """Waits until the network has converged.
 
     A network has converged when the effects of all earlier calls have settled:
@@ -834,11 +622,7 @@ class NetworkServiceAsyncStub:
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
     - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
     """
-
-    WatchNetwork: grpc.aio.UnaryStreamMultiCallable[
-        peerster.v1alpha.network_pb2.WatchNetworkRequest,
-        peerster.v1alpha.network_pb2.WatchNetworkResponse,
-    ]
+    WatchNetwork: _aio.UnaryStreamMultiCallable[_network_pb2.WatchNetworkRequest, _network_pb2.WatchNetworkResponse]  # type: ignore[assignment]
     """Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 
     The first response is always `subscribed`. The network starts recording events when it is first watched and retains
@@ -850,11 +634,7 @@ class NetworkServiceAsyncStub:
     - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
     - UNAVAILABLE (CLOSED): The network was deleted.
     """
-
-    Explain: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ExplainRequest,
-        peerster.v1alpha.network_pb2.ExplainResponse,
-    ]
+    Explain: _aio.UnaryUnaryMultiCallable[_network_pb2.ExplainRequest, _network_pb2.ExplainResponse]  # type: ignore[assignment]
     """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
     has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
@@ -872,30 +652,18 @@ class NetworkServiceAsyncStub:
     - INVALID_ARGUMENT (INVALID_REQUEST): The request has more than one subject, or an invalid rumor ID or metahash.
     - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
     """
-
-    ListRumors: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListRumorsRequest,
-        peerster.v1alpha.network_pb2.ListRumorsResponse,
-    ]
+    ListRumors: _aio.UnaryUnaryMultiCallable[_network_pb2.ListRumorsRequest, _network_pb2.ListRumorsResponse]  # type: ignore[assignment]
     """Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
     rumor.
     """
-
-    GetRumor: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetRumorRequest,
-        peerster.v1alpha.network_pb2.GetRumorResponse,
-    ]
+    GetRumor: _aio.UnaryUnaryMultiCallable[_network_pb2.GetRumorRequest, _network_pb2.GetRumorResponse]  # type: ignore[assignment]
     """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
     Errors:
 
     - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
     """
-
-    ListOutputLines: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListOutputLinesRequest,
-        peerster.v1alpha.network_pb2.ListOutputLinesResponse,
-    ]
+    ListOutputLines: _aio.UnaryUnaryMultiCallable[_network_pb2.ListOutputLinesRequest, _network_pb2.ListOutputLinesResponse]  # type: ignore[assignment]
     """Returns the most recent lines of a node's output.
 
     For a node that is not a separate process, the call returns the lines that the node would have printed as a
@@ -906,11 +674,7 @@ class NetworkServiceAsyncStub:
     - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
       `max_output_lines`.
     """
-
-    ListNodeFailures: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListNodeFailuresRequest,
-        peerster.v1alpha.network_pb2.ListNodeFailuresResponse,
-    ]
+    ListNodeFailures: _aio.UnaryUnaryMultiCallable[_network_pb2.ListNodeFailuresRequest, _network_pb2.ListNodeFailuresResponse]  # type: ignore[assignment]
     """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
     for each entry, except the exits that the test expects.
 
@@ -922,21 +686,13 @@ class NetworkServiceAsyncStub:
     `processes` engine, and otherwise counts as an exit of `*`. A violation that an overloaded machine can explain is
     not listed.
     """
-
-    GetReport: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetReportRequest,
-        peerster.v1alpha.network_pb2.GetReportResponse,
-    ]
+    GetReport: _aio.UnaryUnaryMultiCallable[_network_pb2.GetReportRequest, _network_pb2.GetReportResponse]  # type: ignore[assignment]
     """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
 
     The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
     If the caller has made a scheduled action impossible, the outcome is INVALID.
     """
-
-    GetReplay: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetReplayRequest,
-        peerster.v1alpha.network_pb2.GetReplayResponse,
-    ]
+    GetReplay: _aio.UnaryUnaryMultiCallable[_network_pb2.GetReplayRequest, _network_pb2.GetReplayResponse]  # type: ignore[assignment]
     """Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
 
     Errors:
@@ -945,26 +701,22 @@ class NetworkServiceAsyncStub:
     - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
       10,000 commands.
     """
-
-    GetFailureReport: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.GetFailureReportRequest,
-        peerster.v1alpha.network_pb2.GetFailureReportResponse,
-    ]
+    GetFailureReport: _aio.UnaryUnaryMultiCallable[_network_pb2.GetFailureReportRequest, _network_pb2.GetFailureReportResponse]  # type: ignore[assignment]
     """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
     and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
     the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
     member changes and the convergence. The call does not affect the run.
     """
 
-class NetworkServiceServicer(metaclass=abc.ABCMeta):
+class NetworkServiceServicer(metaclass=_abc_1.ABCMeta):
     """Creates networks of gossip nodes, injects faults into them, and reports how messages spread."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def CreateNetwork(
         self,
-        request: peerster.v1alpha.network_pb2.CreateNetworkRequest,
+        request: _network_pb2.CreateNetworkRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.CreateNetworkResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.CreateNetworkResponse]]:
+    ) -> _typing.Union[_network_pb2.CreateNetworkResponse, _abc.Awaitable[_network_pb2.CreateNetworkResponse]]:
         """Creates a network and starts its nodes.
 
         If the call fails or is canceled, the server removes the partially created network.
@@ -983,54 +735,54 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListNetworks(
         self,
-        request: peerster.v1alpha.network_pb2.ListNetworksRequest,
+        request: _network_pb2.ListNetworksRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListNetworksResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListNetworksResponse]]:
+    ) -> _typing.Union[_network_pb2.ListNetworksResponse, _abc.Awaitable[_network_pb2.ListNetworksResponse]]:
         """Lists the networks on the server. Temporary networks are omitted unless they are requested by name."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetNetwork(
         self,
-        request: peerster.v1alpha.network_pb2.GetNetworkRequest,
+        request: _network_pb2.GetNetworkRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.GetNetworkResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetNetworkResponse]]:
+    ) -> _typing.Union[_network_pb2.GetNetworkResponse, _abc.Awaitable[_network_pb2.GetNetworkResponse]]:
         """Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def DeleteNetwork(
         self,
-        request: peerster.v1alpha.network_pb2.DeleteNetworkRequest,
+        request: _network_pb2.DeleteNetworkRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.DeleteNetworkResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.DeleteNetworkResponse]]:
+    ) -> _typing.Union[_network_pb2.DeleteNetworkResponse, _abc.Awaitable[_network_pb2.DeleteNetworkResponse]]:
         """Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
         creation is canceled.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListNodes(
         self,
-        request: peerster.v1alpha.network_pb2.ListNodesRequest,
+        request: _network_pb2.ListNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.ListNodesResponse, _abc.Awaitable[_network_pb2.ListNodesResponse]]:
         """Lists the nodes of a network in the order in which they were added. Removed nodes are omitted."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListLinks(
         self,
-        request: peerster.v1alpha.network_pb2.ListLinksRequest,
+        request: _network_pb2.ListLinksRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListLinksResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListLinksResponse]]:
+    ) -> _typing.Union[_network_pb2.ListLinksResponse, _abc.Awaitable[_network_pb2.ListLinksResponse]]:
         """Lists the links of a network. Each link appears once."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AddNodes(
         self,
-        request: peerster.v1alpha.network_pb2.AddNodesRequest,
+        request: _network_pb2.AddNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.AddNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.AddNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.AddNodesResponse, _abc.Awaitable[_network_pb2.AddNodesResponse]]:
         """Adds nodes to a network and links them to the specified neighbors.
 
         Errors:
@@ -1045,12 +797,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
           in the request remain without links, and the nodes after it are not added.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RemoveNodes(
         self,
-        request: peerster.v1alpha.network_pb2.RemoveNodesRequest,
+        request: _network_pb2.RemoveNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.RemoveNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RemoveNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.RemoveNodesResponse, _abc.Awaitable[_network_pb2.RemoveNodesResponse]]:
         """Stops nodes and permanently removes them from the network.
 
         With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
@@ -1059,12 +811,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def CrashNodes(
         self,
-        request: peerster.v1alpha.network_pb2.CrashNodesRequest,
+        request: _network_pb2.CrashNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.CrashNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.CrashNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.CrashNodesResponse, _abc.Awaitable[_network_pb2.CrashNodesResponse]]:
         """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
 
         Errors:
@@ -1072,12 +824,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is already down, or all selected nodes are.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RestartNodes(
         self,
-        request: peerster.v1alpha.network_pb2.RestartNodesRequest,
+        request: _network_pb2.RestartNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.RestartNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RestartNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.RestartNodesResponse, _abc.Awaitable[_network_pb2.RestartNodesResponse]]:
         """Restarts nodes. Nodes that are up or paused are crashed first.
 
         By default, the nodes lose their in-memory state.
@@ -1088,12 +840,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
           as a process. No node is changed.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def PauseNodes(
         self,
-        request: peerster.v1alpha.network_pb2.PauseNodesRequest,
+        request: _network_pb2.PauseNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.PauseNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.PauseNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.PauseNodesResponse, _abc.Awaitable[_network_pb2.PauseNodesResponse]]:
         """Suspends nodes until ResumeNodes is called.
 
         Datagrams that are sent to a paused node are queued, and are dropped if the queue is full.
@@ -1103,12 +855,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not up, or no selected node is up.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ResumeNodes(
         self,
-        request: peerster.v1alpha.network_pb2.ResumeNodesRequest,
+        request: _network_pb2.ResumeNodesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ResumeNodesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ResumeNodesResponse]]:
+    ) -> _typing.Union[_network_pb2.ResumeNodesResponse, _abc.Awaitable[_network_pb2.ResumeNodesResponse]]:
         """Resumes paused nodes. Resuming all nodes succeeds even if no node is paused, so it can serve as cleanup.
 
         Errors:
@@ -1116,12 +868,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (INVALID_STATE): A node that is selected by name is not paused, or no selected node is paused.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AddLinks(
         self,
-        request: peerster.v1alpha.network_pb2.AddLinksRequest,
+        request: _network_pb2.AddLinksRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.AddLinksResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.AddLinksResponse]]:
+    ) -> _typing.Union[_network_pb2.AddLinksResponse, _abc.Awaitable[_network_pb2.AddLinksResponse]]:
         """Adds links between nodes. The two nodes of each link become peers of each other.
 
         Errors:
@@ -1129,12 +881,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RemoveLinks(
         self,
-        request: peerster.v1alpha.network_pb2.RemoveLinksRequest,
+        request: _network_pb2.RemoveLinksRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.RemoveLinksResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RemoveLinksResponse]]:
+    ) -> _typing.Union[_network_pb2.RemoveLinksResponse, _abc.Awaitable[_network_pb2.RemoveLinksResponse]]:
         """Removes links between nodes. The two nodes of each link remove each other from their peer lists.
 
         To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
@@ -1145,12 +897,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (INVALID_STATE): A link does not exist. No link is removed.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def MoveNode(
         self,
-        request: peerster.v1alpha.network_pb2.MoveNodeRequest,
+        request: _network_pb2.MoveNodeRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.MoveNodeResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.MoveNodeResponse]]:
+    ) -> _typing.Union[_network_pb2.MoveNodeResponse, _abc.Awaitable[_network_pb2.MoveNodeResponse]]:
         """Places a node, or starts to move it, in a network that has a `radio_range`. The call does not wait for the arrival.
 
         Two placed nodes are linked when they come within range of each other, and unlinked when they leave the range. In
@@ -1162,12 +914,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (INVALID_STATE): The network has no radio range, or `speed` is set and the node has no position.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AddFaults(
         self,
-        request: peerster.v1alpha.network_pb2.AddFaultsRequest,
+        request: _network_pb2.AddFaultsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.AddFaultsResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.AddFaultsResponse]]:
+    ) -> _typing.Union[_network_pb2.AddFaultsResponse, _abc.Awaitable[_network_pb2.AddFaultsResponse]]:
         """Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
 
         Errors:
@@ -1178,12 +930,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def HealFaults(
         self,
-        request: peerster.v1alpha.network_pb2.HealFaultsRequest,
+        request: _network_pb2.HealFaultsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.HealFaultsResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.HealFaultsResponse]]:
+    ) -> _typing.Union[_network_pb2.HealFaultsResponse, _abc.Awaitable[_network_pb2.HealFaultsResponse]]:
         """Heals the specified faults, or all active faults. Faults that have already ended are ignored.
 
         Errors:
@@ -1191,20 +943,20 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListFaults(
         self,
-        request: peerster.v1alpha.network_pb2.ListFaultsRequest,
+        request: _network_pb2.ListFaultsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListFaultsResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListFaultsResponse]]:
+    ) -> _typing.Union[_network_pb2.ListFaultsResponse, _abc.Awaitable[_network_pb2.ListFaultsResponse]]:
         """Lists the active faults of a network."""
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RunTimeline(
         self,
-        request: peerster.v1alpha.network_pb2.RunTimelineRequest,
+        request: _network_pb2.RunTimelineRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.RunTimelineResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RunTimelineResponse]]:
+    ) -> _typing.Union[_network_pb2.RunTimelineResponse, _abc.Awaitable[_network_pb2.RunTimelineResponse]]:
         """Schedules actions or random faults to run at future times, and returns without waiting for them.
 
         The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
@@ -1222,12 +974,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def Advance(
         self,
-        request: peerster.v1alpha.network_pb2.AdvanceRequest,
+        request: _network_pb2.AdvanceRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.AdvanceResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.AdvanceResponse]]:
+    ) -> _typing.Union[_network_pb2.AdvanceResponse, _abc.Awaitable[_network_pb2.AdvanceResponse]]:
         """Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 
         Errors:
@@ -1235,12 +987,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RunUntil(
         self,
-        request: peerster.v1alpha.network_pb2.RunUntilRequest,
+        request: _network_pb2.RunUntilRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.RunUntilResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RunUntilResponse]]:
+    ) -> _typing.Union[_network_pb2.RunUntilResponse, _abc.Awaitable[_network_pb2.RunUntilResponse]]:
         """Runs the network until a condition is met or the timeout expires.
 
         A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
@@ -1251,12 +1003,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
           because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def RunEventLoop(
         self,
-        request_iterator: _MaybeAsyncIterator[peerster.v1alpha.network_pb2.RunEventLoopRequest],
+        request_iterator: _MaybeAsyncIterator[_network_pb2.RunEventLoopRequest],
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1alpha.network_pb2.RunEventLoopResponse], collections.abc.AsyncIterator[peerster.v1alpha.network_pb2.RunEventLoopResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_network_pb2.RunEventLoopResponse], _abc.AsyncIterator[_network_pb2.RunEventLoopResponse]]:
         """Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
         this method, and a loop exists as long as its stream.
 
@@ -1273,12 +1025,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): The first request is not `open`, or the network already has 64 loops.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def SetSpeed(
         self,
-        request: peerster.v1alpha.network_pb2.SetSpeedRequest,
+        request: _network_pb2.SetSpeedRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.SetSpeedResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.SetSpeedResponse]]:
+    ) -> _typing.Union[_network_pb2.SetSpeedResponse, _abc.Awaitable[_network_pb2.SetSpeedResponse]]:
         """Sets the rate at which the virtual time of an emulated network advances.
 
         If the rate returns to 0 during a download, the clock runs at full speed until that download ends.
@@ -1290,12 +1042,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def AwaitConverged(
         self,
-        request: peerster.v1alpha.network_pb2.AwaitConvergedRequest,
+        request: _network_pb2.AwaitConvergedRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.AwaitConvergedResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.AwaitConvergedResponse]]:
+    ) -> _typing.Union[_network_pb2.AwaitConvergedResponse, _abc.Awaitable[_network_pb2.AwaitConvergedResponse]]:
         """Waits until the network has converged.
 
         A network has converged when the effects of all earlier calls have settled:
@@ -1328,12 +1080,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def WatchNetwork(
         self,
-        request: peerster.v1alpha.network_pb2.WatchNetworkRequest,
+        request: _network_pb2.WatchNetworkRequest,
         context: _ServicerContext,
-    ) -> typing.Union[collections.abc.Iterator[peerster.v1alpha.network_pb2.WatchNetworkResponse], collections.abc.AsyncIterator[peerster.v1alpha.network_pb2.WatchNetworkResponse]]:
+    ) -> _typing.Union[_abc.Iterator[_network_pb2.WatchNetworkResponse], _abc.AsyncIterator[_network_pb2.WatchNetworkResponse]]:
         """Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 
         The first response is always `subscribed`. The network starts recording events when it is first watched and retains
@@ -1346,12 +1098,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - UNAVAILABLE (CLOSED): The network was deleted.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def Explain(
         self,
-        request: peerster.v1alpha.network_pb2.ExplainRequest,
+        request: _network_pb2.ExplainRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ExplainResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ExplainResponse]]:
+    ) -> _typing.Union[_network_pb2.ExplainResponse, _abc.Awaitable[_network_pb2.ExplainResponse]]:
         """Explains why a rumor or a private message has not arrived, why a download has stalled or failed, or why the network
         has not converged. In the course mode, the description includes reused IDs under which Peerster nodes disagree.
 
@@ -1370,22 +1122,22 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - NOT_FOUND (UNKNOWN_NODE): The request names a node that does not exist.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListRumors(
         self,
-        request: peerster.v1alpha.network_pb2.ListRumorsRequest,
+        request: _network_pb2.ListRumorsRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListRumorsResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListRumorsResponse]]:
+    ) -> _typing.Union[_network_pb2.ListRumorsResponse, _abc.Awaitable[_network_pb2.ListRumorsResponse]]:
         """Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
         rumor.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetRumor(
         self,
-        request: peerster.v1alpha.network_pb2.GetRumorRequest,
+        request: _network_pb2.GetRumorRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.GetRumorResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetRumorResponse]]:
+    ) -> _typing.Union[_network_pb2.GetRumorResponse, _abc.Awaitable[_network_pb2.GetRumorResponse]]:
         """Returns the propagation trace of a rumor, including when each node received it and from which neighbor.
 
         Errors:
@@ -1393,12 +1145,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListOutputLines(
         self,
-        request: peerster.v1alpha.network_pb2.ListOutputLinesRequest,
+        request: _network_pb2.ListOutputLinesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListOutputLinesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListOutputLinesResponse]]:
+    ) -> _typing.Union[_network_pb2.ListOutputLinesResponse, _abc.Awaitable[_network_pb2.ListOutputLinesResponse]]:
         """Returns the most recent lines of a node's output.
 
         For a node that is not a separate process, the call returns the lines that the node would have printed as a
@@ -1410,12 +1162,12 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
           `max_output_lines`.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def ListNodeFailures(
         self,
-        request: peerster.v1alpha.network_pb2.ListNodeFailuresRequest,
+        request: _network_pb2.ListNodeFailuresRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListNodeFailuresResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListNodeFailuresResponse]]:
+    ) -> _typing.Union[_network_pb2.ListNodeFailuresResponse, _abc.Awaitable[_network_pb2.ListNodeFailuresResponse]]:
         """Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
         for each entry, except the exits that the test expects.
 
@@ -1428,24 +1180,24 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         not listed.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetReport(
         self,
-        request: peerster.v1alpha.network_pb2.GetReportRequest,
+        request: _network_pb2.GetReportRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.GetReportResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetReportResponse]]:
+    ) -> _typing.Union[_network_pb2.GetReportResponse, _abc.Awaitable[_network_pb2.GetReportResponse]]:
         """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
 
         The outcome covers the whole run. For example, a program that exited by itself fails the run even after a restart.
         If the caller has made a scheduled action impossible, the outcome is INVALID.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetReplay(
         self,
-        request: peerster.v1alpha.network_pb2.GetReplayRequest,
+        request: _network_pb2.GetReplayRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.GetReplayResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetReplayResponse]]:
+    ) -> _typing.Union[_network_pb2.GetReplayResponse, _abc.Awaitable[_network_pb2.GetReplayResponse]]:
         """Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
 
         Errors:
@@ -1455,16 +1207,16 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
           10,000 commands.
         """
 
-    @abc.abstractmethod
+    @_abc_1.abstractmethod
     def GetFailureReport(
         self,
-        request: peerster.v1alpha.network_pb2.GetFailureReportRequest,
+        request: _network_pb2.GetFailureReportRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.GetFailureReportResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.GetFailureReportResponse]]:
+    ) -> _typing.Union[_network_pb2.GetFailureReportResponse, _abc.Awaitable[_network_pb2.GetFailureReportResponse]]:
         """Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
         and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
         the last output of external programs and crashed processes. If all messages are best-effort, the report omits the
         member changes and the convergence. The call does not affect the run.
         """
 
-def add_NetworkServiceServicer_to_server(servicer: NetworkServiceServicer, server: typing.Union[grpc.Server, grpc.aio.Server]) -> None: ...
+def add_NetworkServiceServicer_to_server(servicer: NetworkServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
