@@ -65,7 +65,7 @@ ${formatTable(guards, 'description')}
 
 ## Run the benchmarks
 
-The benchmarks need Linux, Python, and Go 1.26 or later. They install nats-server, Serf and other Node.js versions into
+The benchmarks need Linux, Python, and Go 1.27 or later. They install nats-server, Serf and other Node.js versions into
 \`.cache\`. The duet also needs \`taskset\` and a clone that has the pinned commit. If a benchmark cannot run, the command runs
 the other benchmarks and then fails. Use an idle machine for everything except the duet.
 

@@ -64,7 +64,7 @@ export function buildPrograms(jobs: readonly Job[]): string | undefined {
   const go = (args: readonly string[], env = {}): boolean =>
     spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, ...env } }).status === 0;
   if (!go(['build', '-o', DRIVER_PATH, '.']) || !go(['test', '-c', '-o', WHOLE_TEST_PATH, '.']))
-    return 'cannot build bench/comparison, which needs Linux and Go 1.26 or later';
+    return 'cannot build bench/comparison, which needs Linux and Go 1.27 or later';
   // A missing NATS or Serf must not fail `make bench-check`, which runs only Peerster's jobs.
   if (jobs.every(({ name }) => name.endsWith('peerster'))) return undefined;
   const servers = [

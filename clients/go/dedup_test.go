@@ -25,7 +25,7 @@ func TestDedupDropsOnlyDeliveredRumors(t *testing.T) {
 	} {
 		seen := newDedup(test.fromBeginning)
 		var delivered []string
-		for _, word := range strings.Fields(test.log) {
+		for word := range strings.FieldsSeq(test.log) {
 			var first, last uint32
 			count, _ := fmt.Sscanf(word, "%d-%d", &first, &last)
 			kind := []pb.MessageKind{MessageReset, MessageRumor, MessageGap}[count]

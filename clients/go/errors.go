@@ -74,8 +74,7 @@ func (e *Error) Is(target error) bool {
 
 // ReasonOf returns the Reason of the first [*Error] in err's chain, or "" if there is none.
 func ReasonOf(err error) string {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Reason
 	}
 	return ""

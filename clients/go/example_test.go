@@ -99,8 +99,7 @@ func ExampleError() {
 	}
 	defer node.Close()
 	_, err = node.Send(ctx, strings.Repeat("x", 9_000))
-	var failure *peerster.Error
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*peerster.Error](err); ok {
 		fmt.Println(failure.Code, failure.Reason, failure.Metadata["limit"])
 	}
 	// Output: InvalidArgument TEXT_TOO_LONG 8192

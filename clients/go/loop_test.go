@@ -134,11 +134,9 @@ func TestEventLoopReproducesTraceFromSeed(t *testing.T) {
 	want := runChat(t, peerster.EngineEmulated, 1)
 	var runs sync.WaitGroup
 	for range 20 {
-		runs.Add(1)
-		go func() { // Unlike t.Parallel, goroutines are not limited by the number of cores.
-			defer runs.Done()
+		runs.Go(func() { // Unlike t.Parallel, goroutines are not limited by the number of cores.
 			t.Run("replay", func(t *testing.T) { expectEqual(t, runChat(t, peerster.EngineEmulated, 1), want) })
-		}()
+		})
 	}
 	runs.Wait()
 	if slices.Equal(runChat(t, peerster.EngineEmulated, 2), want) {

@@ -30,7 +30,7 @@ func (p *passingTest) Fatal(args ...any) { p.message += fmt.Sprint(args...) }
 func expectOutcome(t *testing.T, name, pattern string, body func(peerstertest.TB)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		test := &passingTest{failedTest: failedTest{TB: t}}
+		test := &passingTest{TB: t}
 		body(test)
 		if test.end(); !regexp.MustCompile(pattern).MatchString(test.message) {
 			t.Errorf("got the failure %q, want %q", test.message, pattern)
@@ -64,7 +64,7 @@ func TestFailureOfProgramFailsTest(t *testing.T) {
 		expectOutcome(t, name, pattern, func(test peerstertest.TB) {
 			external := peerster.ExternalProgram{Node: "node " + program + " --fault " + crash, Interface: peerster.InterfaceStdio}
 			network := peerstertest.StartNetwork(test, peerster.WithNodes(2), peerster.WithExternal(external))
-			subtest := &passingTest{failedTest: failedTest{TB: t}}
+			subtest := &passingTest{TB: t}
 			peerstertest.ExpectExit(subtest, network.Node("n2"))
 			_, _ = network.Node("n2").Send(ctx, "fatal")
 			subtest.end()
@@ -124,7 +124,7 @@ func TestExpectExitAppliesOnlyToItsSubtest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test := &passingTest{failedTest: failedTest{TB: t}}
+			test := &passingTest{TB: t}
 			network := peerstertest.StartNetwork(test, peerster.WithNodes(2), peerster.WithExternal(external))
 			for _, step := range each.steps {
 				step(t, network)
@@ -139,7 +139,7 @@ func TestExpectExitAppliesOnlyToItsSubtest(t *testing.T) {
 func TestExpectExitOfStandaloneNodeEndsWithItsSubtest(t *testing.T) {
 	ctx, strategy := context.Background(), filepath.Join(t.TempDir(), "strategy.mjs")
 	check(t, os.WriteFile(strategy, []byte(crashingStrategy), 0o600))
-	test := &passingTest{failedTest: failedTest{TB: t}}
+	test := &passingTest{TB: t}
 	node := peerstertest.StartNode(test, "alice", "--strategy="+strategy, "--peers=127.0.0.1:9")
 	crash := func() {
 		_, _ = node.Send(ctx, "lost")

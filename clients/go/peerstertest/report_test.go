@@ -141,7 +141,7 @@ func setFlag(t *testing.T, name, value string) {
 
 func TestStartNodeFailsTestWithProgramOutput(t *testing.T) {
 	t.Parallel()
-	failed := &fatalTest{failedTest: failedTest{TB: t}}
+	failed := &fatalTest{TB: t}
 	func() {
 		defer func() { _ = recover() }()
 		peerstertest.StartNode(failed, "alice", "--set=nonsense")
@@ -167,7 +167,7 @@ func (s *fatalTest) Fatalf(format string, args ...any) {
 
 func TestEventuallyFailsTestOnTimeout(t *testing.T) {
 	t.Parallel()
-	failed, calls := &fatalTest{failedTest: failedTest{TB: t}}, 0
+	failed, calls := &fatalTest{TB: t}, 0
 	peerstertest.Eventually(failed, time.Minute, func() bool { calls++; return calls == 3 })
 	func() {
 		defer func() { _ = recover() }()

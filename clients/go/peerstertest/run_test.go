@@ -63,7 +63,7 @@ func TestInvalidVariableFailsTest(t *testing.T) {
 
 // startFailure returns the message with which StartNetwork fails the test.
 func startFailure(t *testing.T, options ...peerster.NetworkOption) string {
-	failed := &fatalTest{failedTest: failedTest{TB: t}}
+	failed := &fatalTest{TB: t}
 	defer failed.end()
 	func() {
 		defer func() { _ = recover() }()
@@ -237,7 +237,7 @@ func TestVerboseTestLogsSeedEvenIfNoCleanupRuns(t *testing.T) {
 
 func TestFailedCreationLogsSeed(t *testing.T) {
 	setFlag(t, "peerster.seed", "41")
-	failed := &fatalTest{failedTest: failedTest{TB: t}}
+	failed := &fatalTest{TB: t}
 	func() {
 		defer func() { _ = recover() }()
 		peerstertest.StartNetwork(failed, peerster.WithTopology("misspelled", 3))

@@ -95,7 +95,7 @@ func recordPID(t *testing.T) func() int {
 }
 
 func TestExitOfServerFailsTest(t *testing.T) {
-	readPID, test := recordPID(t), &passingTest{failedTest: failedTest{TB: t}}
+	readPID, test := recordPID(t), &passingTest{TB: t}
 	peerstertest.StartNetwork(test, peerster.WithEngine(peerster.EngineEmulated))
 	check(t, syscall.Kill(readPID(), syscall.SIGKILL))
 	if test.end(); !strings.Contains(test.message, "cannot get the node failures") {
@@ -104,7 +104,7 @@ func TestExitOfServerFailsTest(t *testing.T) {
 }
 
 func TestShutdownDoesNotExcuseSignal(t *testing.T) {
-	readPID, test := recordPID(t), &passingTest{failedTest: failedTest{TB: t}}
+	readPID, test := recordPID(t), &passingTest{TB: t}
 	node, pid := peerstertest.StartNode(test, "alice"), readPID()
 	check(t, syscall.Kill(pid, syscall.SIGSTOP))
 	time.AfterFunc(100*time.Millisecond, func() { _ = syscall.Kill(pid, syscall.SIGKILL) })
@@ -116,7 +116,7 @@ func TestShutdownDoesNotExcuseSignal(t *testing.T) {
 
 func TestSecondSignalIsRequestedStop(t *testing.T) {
 	skipIfShort(t)
-	readPID, test := recordPID(t), &passingTest{failedTest: failedTest{TB: t}}
+	readPID, test := recordPID(t), &passingTest{TB: t}
 	seed, seedPID := peerstertest.StartNode(test, "seed", "--cluster=test", "--membership"), readPID()
 	member := peerstertest.StartNode(test, "member", "--cluster=test", "--join="+seed.GossipAddress())
 	pid := readPID()

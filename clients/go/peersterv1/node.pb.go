@@ -6533,10 +6533,10 @@ type AwaitRumorsRequest struct {
 	//
 	// IDs start at 1 in each epoch, so the meaning of an entry without an epoch depends on the server:
 	//
-	//   - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
-	//     origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
-	//   - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
-	//     message from an earlier epoch of the origin, even if the origin has a data directory.
+	// - In a network of the testbed, the entry refers to the epoch in which the origin last published a message. If the
+	//   origin publishes in a new epoch during the wait, the entry then refers to the new epoch.
+	// - On a standalone node, the entry refers to the latest epoch that this node has seen. It can therefore match a
+	//   message from an earlier epoch of the origin, even if the origin has a data directory.
 	//
 	// The limit is 131,072 entries.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`

@@ -115,16 +115,16 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
-	//   - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
-	//     the engine.
-	//   - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
-	//   - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
-	//   - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
-	//     engine does not allow.
-	//   - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
-	//     and the caller lacks the `admin` scope.
-	//   - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
+	// - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
+	//   the engine.
+	// - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
+	// - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
+	// - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
+	//   engine does not allow.
+	// - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
+	//   and the caller lacks the `admin` scope.
+	// - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
 	CreateNetwork(ctx context.Context, in *CreateNetworkRequest, opts ...grpc.CallOption) (*CreateNetworkResponse, error)
 	// Lists the networks on the server. Temporary networks are omitted unless they are requested by name.
 	ListNetworks(ctx context.Context, in *ListNetworksRequest, opts ...grpc.CallOption) (*ListNetworksResponse, error)
@@ -141,14 +141,14 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
-	//   - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
-	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
-	//   - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
-	//   - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
-	//     custom strategy.
-	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
-	//     in the request remain without links, and the nodes after it are not added.
+	// - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
+	// - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+	// - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
+	// - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
+	// - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
+	//   custom strategy.
+	// - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+	//   in the request remain without links, and the nodes after it are not added.
 	AddNodes(ctx context.Context, in *AddNodesRequest, opts ...grpc.CallOption) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//
@@ -169,8 +169,8 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
-	//     as a process. No node is changed.
+	// - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+	//   as a process. No node is changed.
 	RestartNodes(ctx context.Context, in *RestartNodesRequest, opts ...grpc.CallOption) (*RestartNodesResponse, error)
 	// Suspends nodes until ResumeNodes is called.
 	//
@@ -215,10 +215,10 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
-	//     selection.
-	//   - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
-	//   - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
+	// - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
+	//   selection.
+	// - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
+	// - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
 	AddFaults(ctx context.Context, in *AddFaultsRequest, opts ...grpc.CallOption) (*AddFaultsResponse, error)
 	// Heals the specified faults, or all active faults. Faults that have already ended are ignored.
 	//
@@ -239,10 +239,10 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-	//     that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
-	//     or no positive duration.
-	//   - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
+	//   that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+	//   or no positive duration.
+	// - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
 	RunTimeline(ctx context.Context, in *RunTimelineRequest, opts ...grpc.CallOption) (*RunTimelineResponse, error)
 	// Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 	//
@@ -256,8 +256,8 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+	// - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+	//   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	RunUntil(ctx context.Context, in *RunUntilRequest, opts ...grpc.CallOption) (*RunUntilResponse, error)
 	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
 	// this method, and a loop exists as long as its stream.
@@ -288,32 +288,32 @@ type NetworkServiceClient interface {
 	//
 	// A network has converged when the effects of all earlier calls have settled:
 	//
-	//   - At least one node is up or paused, unless the network has no nodes.
-	//   - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-	//     continuously. Rumors that exist only on crashed nodes are ignored too.
-	//   - External nodes that are up and have a neighbor have sent every message that they accepted.
-	//   - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-	//   - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
-	//     The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
-	//     partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
-	//     flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
-	//     destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
-	//     limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
-	//     network's first hour.
-	//   - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
-	//     epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
-	//   - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+	// - At least one node is up or paused, unless the network has no nodes.
+	// - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+	//   continuously. Rumors that exist only on crashed nodes are ignored too.
+	// - External nodes that are up and have a neighbor have sent every message that they accepted.
+	// - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+	// - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+	//   The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+	//   partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+	//   flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+	//   destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+	//   limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+	//   network's first hour.
+	// - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+	//   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+	// - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
 	//
 	// The call does not wait for downloads, searches, the arrival of traveling nodes, or timeline entries that are not due
 	// yet.
 	//
 	// Errors:
 	//
-	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
-	//     settled, and explains why missing rumors have not arrived.
-	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
-	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
+	// - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+	//   settled, and explains why missing rumors have not arrived.
+	// - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+	//   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+	// - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
 	AwaitConverged(ctx context.Context, in *AwaitConvergedRequest, opts ...grpc.CallOption) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -359,8 +359,8 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
-	//     `max_output_lines`.
+	// - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
+	//   `max_output_lines`.
 	ListOutputLines(ctx context.Context, in *ListOutputLinesRequest, opts ...grpc.CallOption) (*ListOutputLinesResponse, error)
 	// Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
 	// for each entry, except the exits that the test expects.
@@ -382,9 +382,9 @@ type NetworkServiceClient interface {
 	//
 	// Errors:
 	//
-	//   - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
-	//     10,000 commands.
+	// - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
+	// - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
+	//   10,000 commands.
 	GetReplay(ctx context.Context, in *GetReplayRequest, opts ...grpc.CallOption) (*GetReplayResponse, error)
 	// Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
 	// and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and
@@ -755,16 +755,16 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
-	//   - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
-	//     the engine.
-	//   - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
-	//   - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
-	//   - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
-	//     engine does not allow.
-	//   - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
-	//     and the caller lacks the `admin` scope.
-	//   - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
+	// - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
+	//   the engine.
+	// - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
+	// - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
+	// - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
+	//   engine does not allow.
+	// - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
+	//   and the caller lacks the `admin` scope.
+	// - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
 	CreateNetwork(context.Context, *CreateNetworkRequest) (*CreateNetworkResponse, error)
 	// Lists the networks on the server. Temporary networks are omitted unless they are requested by name.
 	ListNetworks(context.Context, *ListNetworksRequest) (*ListNetworksResponse, error)
@@ -781,14 +781,14 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
-	//   - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
-	//   - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
-	//   - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
-	//   - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
-	//     custom strategy.
-	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
-	//     in the request remain without links, and the nodes after it are not added.
+	// - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
+	// - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+	// - INVALID_ARGUMENT (REQUEST_ID_REUSED): The `request_id` was already used for other nodes.
+	// - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
+	// - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
+	//   custom strategy.
+	// - FAILED_PRECONDITION (PROGRAM_FAILED): A node's program failed to start. That node is removed, the nodes before it
+	//   in the request remain without links, and the nodes after it are not added.
 	AddNodes(context.Context, *AddNodesRequest) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//
@@ -809,8 +809,8 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
-	//     as a process. No node is changed.
+	// - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node that cannot keep its state, such
+	//   as a process. No node is changed.
 	RestartNodes(context.Context, *RestartNodesRequest) (*RestartNodesResponse, error)
 	// Suspends nodes until ResumeNodes is called.
 	//
@@ -855,10 +855,10 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
-	//     selection.
-	//   - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
-	//   - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
+	// - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
+	//   selection.
+	// - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
+	// - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
 	AddFaults(context.Context, *AddFaultsRequest) (*AddFaultsResponse, error)
 	// Heals the specified faults, or all active faults. Faults that have already ended are ignored.
 	//
@@ -879,10 +879,10 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
-	//     that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
-	//     or no positive duration.
-	//   - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
+	// - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
+	//   that is not down at that time. The error message identifies the entry. Or `random_faults` has an unknown kind
+	//   or no positive duration.
+	// - NOT_FOUND (UNKNOWN_NODE): `random_faults` selects a node that does not exist.
 	RunTimeline(context.Context, *RunTimelineRequest) (*RunTimelineResponse, error)
 	// Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
 	//
@@ -896,8 +896,8 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
-	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+	// - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
+	//   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 	RunUntil(context.Context, *RunUntilRequest) (*RunUntilResponse, error)
 	// Schedules the handlers of applications that run in the client. The event loops of the client libraries are built on
 	// this method, and a loop exists as long as its stream.
@@ -928,32 +928,32 @@ type NetworkServiceServer interface {
 	//
 	// A network has converged when the effects of all earlier calls have settled:
 	//
-	//   - At least one node is up or paused, unless the network has no nodes.
-	//   - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
-	//     continuously. Rumors that exist only on crashed nodes are ignored too.
-	//   - External nodes that are up and have a neighbor have sent every message that they accepted.
-	//   - Nodes that are up have saved their messages, so their watches deliver them without further network time.
-	//   - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
-	//     The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
-	//     partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
-	//     flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
-	//     destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
-	//     limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
-	//     network's first hour.
-	//   - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
-	//     epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
-	//   - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
+	// - At least one node is up or paused, unless the network has no nodes.
+	// - All nodes that are up or paused have the same rumors. Route rumors are ignored because nodes can publish them
+	//   continuously. Rumors that exist only on crashed nodes are ignored too.
+	// - External nodes that are up and have a neighbor have sent every message that they accepted.
+	// - Nodes that are up have saved their messages, so their watches deliver them without further network time.
+	// - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
+	//   The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
+	//   partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
+	//   flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
+	//   destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
+	//   limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
+	//   network's first hour.
+	// - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
+	//   epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
+	// - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
 	//
 	// The call does not wait for downloads, searches, the arrival of traveling nodes, or timeline entries that are not due
 	// yet.
 	//
 	// Errors:
 	//
-	//   - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
-	//     settled, and explains why missing rumors have not arrived.
-	//   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
-	//     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
-	//   - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
+	// - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message describes what has not
+	//   settled, and explains why missing rumors have not arrived.
+	// - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under one ID,
+	//   because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
+	// - FAILED_PRECONDITION (PROGRAM_FAILED): A node is down because its program exited by itself or could not restart.
 	AwaitConverged(context.Context, *AwaitConvergedRequest) (*AwaitConvergedResponse, error)
 	// Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
 	//
@@ -999,8 +999,8 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
-	//     `max_output_lines`.
+	// - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
+	//   `max_output_lines`.
 	ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error)
 	// Lists the unexpected exits of the nodes, followed by their protocol violations. The test fixtures fail a test
 	// for each entry, except the exits that the test expects.
@@ -1022,9 +1022,9 @@ type NetworkServiceServer interface {
 	//
 	// Errors:
 	//
-	//   - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
-	//   - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
-	//     10,000 commands.
+	// - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
+	// - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
+	//   10,000 commands.
 	GetReplay(context.Context, *GetReplayRequest) (*GetReplayResponse, error)
 	// Returns a report for a failed test. The report lists the network's faults, node and link changes, member changes
 	// and last messages in one timeline of about 40 lines, followed by the reasons why the network has not converged and

@@ -1,6 +1,6 @@
 module github.com/peerster/peerster/examples/counter/go
 
-go 1.26.0
+go 1.27.0
 
 require github.com/peerster/peerster/clients/go v0.0.0
 
@@ -8,7 +8,7 @@ require (
 	golang.org/x/net v0.65.0 // indirect
 	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/text v0.45.0 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20261214173527-5f09e1c32006 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5 // indirect
 	google.golang.org/grpc v1.86.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -1,6 +1,6 @@
 module gomarkdoc
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/princjef/gomarkdoc/cmd/gomarkdoc
 
