@@ -47,14 +47,15 @@ verify-audit: venv
 	$(call reject-args)
 	@sh test/long/audit.sh
 
-## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js.
+## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js. Omits the
+## spelling check, because cspell does not run on Node.js 20.
 ## Duration: 90 minutes
 ## Requires: the tools for `make test-all`; installs the other Node.js versions from npm
 ## ARGS: [MAJOR_VERSION]...
 verify-node-versions:
 	@for major in $(or $(ARGS),$(OTHER_NODE_MAJORS)); do \
 		($(call use-node,$$major) && $(TEST_ENV) $(MAKE) run ARGS=--once \
-			&& $(MAKE) test-all ARGS= OTHER_NODE_MAJORS=) \
+			&& $(MAKE) test-all ARGS= ALL_STEPS='$(filter-out check-spelling $(NODE_STEPS),$(ALL_STEPS))') \
 			|| failed="$$failed $$major"; \
 	done; [ -z "$$failed" ] || { echo "FAIL  Node.js$$failed"; exit 1; }
 

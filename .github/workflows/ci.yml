@@ -14,27 +14,22 @@ concurrency:
 
 jobs:
   test:
-    name: Node.js ${{ matrix.node }}
+    name: Linux
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        # The oldest and the newest version. Each job also runs the runtime-dependent tests on all other versions.
-        node: [20, 26]
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26 # The job also runs the runtime-dependent tests on the older versions.
       - name: Run all checks and tests
         run: .ci/run
       - uses: actions/upload-artifact@v6
         if: ${{ !success() }}
         with:
-          name: reports-node-${{ matrix.node }}
+          name: reports
           path: .cache/reports
           include-hidden-files: true
 
@@ -60,7 +55,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - uses: actions/setup-node@v5
         with:
           node-version: 26

@@ -7,7 +7,8 @@ import { ROOT } from './sources.js';
 test.each([
   ['examples/containers/Dockerfile', `node:${IMAGE_NODE_MAJOR}-slim`],
   ['docs/guides/containers.md', `node:${IMAGE_NODE_MAJOR}-slim`],
-  ['.github/workflows/ci.yml', `node: [${NODE_MAJORS[0]}, ${NODE_MAJORS.at(-1)}]`],
+  ['.github/workflows/ci.yml', `node-version: ${NODE_MAJORS.at(-1)}`],
+  ['.node-version', `${NODE_MAJORS.at(-1)}`],
   ['.github/workflows/nightly.yml', `node-version: ${IMAGE_NODE_MAJOR}`],
   ['.github/workflows/release.yml', `node-version: ${IMAGE_NODE_MAJOR}`],
   ['package.json', `"node": ">=${NODE_MAJORS[0]}.`],

@@ -44,5 +44,6 @@ test('the setup action uses caches only if its cache input is true', () => {
   expect(listCacheInputs(runs.steps)).toEqual([
     ['actions/setup-node', { cache: "${{ inputs.cache == 'true' && 'npm' || '' }}", 'package-manager-cache': false }],
     ['actions/setup-go', { cache: '${{ inputs.cache }}' }],
+    ['actions/setup-python', {}],
   ]);
 });

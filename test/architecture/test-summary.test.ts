@@ -110,7 +110,7 @@ describe('the test summary', () => {
     expect(local.stdout).toMatch(
       /make test-go\nSKIP {2}No browser.\s+a.test.ts > opens\nSKIP {2}requires go\s+a > grades/,
     );
-    expect(local.stdout).toContain('Go 1.26 or newer is not available. Install it with');
+    expect(local.stdout).toContain('Go 1.27 or newer is not available. Install it from https://go.dev/dl/');
     expect(summarize(args, files, 'true')).toMatchObject({ status: 1, totals: '0 passed, 3 failed' });
   });
 

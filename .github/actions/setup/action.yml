@@ -1,5 +1,5 @@
 name: Set up the test environment
-description: Installs Node.js, Go and the system packages that the tests need, and selects the browser.
+description: Installs Node.js, Go, Python and the system packages that the tests need, and selects the browser.
 
 inputs:
   node-version:
@@ -22,11 +22,14 @@ runs:
         go-version: stable
         cache: ${{ inputs.cache }}
         cache-dependency-path: "**/go.sum"
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     - name: Install system packages
       shell: bash
       run: |
         sudo apt-get update
-        sudo apt-get install --yes --no-install-recommends bubblewrap iproute2 python3-venv
+        sudo apt-get install --yes --no-install-recommends bubblewrap iproute2
     - name: Allow the user namespaces that the sandbox needs
       shell: bash
       run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0
