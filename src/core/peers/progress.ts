@@ -77,13 +77,9 @@ export class Progress {
     if (number >= (this.outstanding ?? 0)) this.outstanding = undefined;
   }
 
-  markStale(): void {
-    for (const [origin, range] of this.received) this.received.set(origin, { ...range, isStale: true });
-  }
-
   /** Marks the received ranges as stale, and abandons the outstanding query in favor of a new one. */
   invalidate(): void {
-    this.markStale();
+    for (const [origin, range] of this.received) this.received.set(origin, { ...range, isStale: true });
     this.lastOutdatedQuery = this.queryCount;
     this.outstanding = undefined;
     this.isPrompted = true;
