@@ -29,7 +29,7 @@ verify-extended:
 ## Runs tests on the oldest and newest allowed versions of Node.js, Vitest, Python, Go and the clients' dependencies.
 ## Duration: 30 minutes
 ## Requires: Go and Python; downloads the other versions
-## ARGS: [{node,vitest,python,go}-{oldest,newest} | pytest-6]...
+## ARGS: [{node,vitest,python,go}-{oldest,newest} | gossipnode]...
 verify-version-ranges: venv
 	@sh test/long/version-ranges.sh $(ARGS)
 

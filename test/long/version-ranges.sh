@@ -7,7 +7,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 unset PEERSTER_PROGRAM MAKEFLAGS MAKELEVEL
-PARTS='node-oldest node-newest vitest-oldest vitest-newest python-oldest python-newest pytest-6 go-oldest go-newest'
+PARTS='node-oldest node-newest vitest-oldest vitest-newest python-oldest python-newest gossipnode go-oldest go-newest'
 PYPROJECT=clients/python/pyproject.toml
 uv=$PWD/.cache/python/bin/uv
 work=$PWD/.cache/version-ranges
@@ -49,19 +49,18 @@ create_venv() {
 # Replaces the pinned packages that have a range, using uv's resolution strategy $2.
 test_python() {
   create_venv "$1"
-  "$uv" pip install --upgrade --resolution="$2" -r $PYPROJECT --extra node --extra pandas 'pytest>=7' \
+  "$uv" pip install --upgrade --resolution="$2" -r $PYPROJECT --extra node --extra pandas 'pytest>=7.3.2' \
     "$(sed -n 's/^requires = \["\(.*\)"\]$/\1/p' $PYPROJECT)"
   "$uv" pip check
   PATH=/nonexistent "$VIRTUAL_ENV/bin/peerster" network up --once >/dev/null # Runs Node.js from the `node` extra.
   "$VIRTUAL_ENV/bin/pytest" clients/python --quiet --numprocesses=2 --dist=loadgroup -m 'not extended'
 }
 
-# pytest loads the plugin in every project, including those whose pytest is too old for the fixtures.
-test_pytest_6() {
-  create_venv "$oldest_python"
-  "$uv" pip install --quiet 'pytest<7'
-  echo 'def test_unrelated(): pass' >"$work/test_unrelated.py"
-  PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 "$VIRTUAL_ENV/bin/pytest" -p pytest_peerster "$work/test_unrelated.py"
+# Tests the Python node library on the oldest Python that a copy of it supports.
+test_gossipnode() {
+  "$uv" venv --python 3.10 "$work/venv"
+  "$uv" pip install --quiet --python "$work/venv" pytest pytest-timeout
+  PYTHONPATH=$PWD/clients/python/src "$work/venv/bin/pytest" --quiet --noconftest clients/python/tests/test_gossipnode.py
 }
 
 # Tests the Go modules with a copy of go.mod, which `go get` first changes with the arguments.
@@ -85,7 +84,7 @@ run_part() {
     python-oldest) test_python "$oldest_python" lowest-direct ;;
     # uv lists the newest release first, and downloads it unless it is installed.
     python-newest) test_python "$("$uv" python list cpython | sed -n 's/^cpython-\(3\.[0-9]*\)\.[0-9]*-.*/\1/p' | head -n 1)" highest ;;
-    pytest-6) test_pytest_6 ;;
+    gossipnode) test_gossipnode ;;
     go-oldest) test_go ;;
     go-newest) test_go -u go@latest ./... ;;
   esac

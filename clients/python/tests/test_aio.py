@@ -62,7 +62,7 @@ async def wait_twice(address: str) -> None:
         events = await node.events(EventKind.CLIENT)
         with pytest.raises(PeersterError, match="TIMED_OUT"):
             await anext(watch)
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await asyncio.wait_for(anext(events), 0.05)
         await node.send("hello")
         assert (await anext(events)).text == "hello"

@@ -77,7 +77,7 @@ def test_sleeps_locks_and_timeouts_use_virtual_time(network: Network) -> None:
 
         start, lock = app.time(), asyncio.Lock()
         await asyncio.gather(hold(), hold())
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await asyncio.wait_for(asyncio.sleep(math.inf), 5)
         for _ in range(500):  # Spans several handlers.
             await asyncio.sleep(0)
@@ -228,7 +228,7 @@ def test_a_task_can_be_awaited_long_after_it_has_failed(network: Network) -> Non
     async def main(app: Application) -> None:
         task = asyncio.create_task(asyncio.wait_for(asyncio.Event().wait(), 1))
         await asyncio.sleep(5)
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await task
 
     with EventLoop(network) as loop:
@@ -275,7 +275,7 @@ def test_executor_jobs_sleep_call_the_node_and_raise(network: Network) -> None:
             app.node.send("done", min_replicas=2)
 
         start, ends = app.time(), list[tuple[int, int]]()
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await asyncio.wait_for(asyncio.to_thread(work, 30), 1)
         await asyncio.gather(asyncio.to_thread(work, 40), asyncio.to_thread(work, 10))
         with pytest.raises(ValueError, match="invalid literal"):
@@ -294,7 +294,7 @@ def test_servers_and_signal_handlers_stay_idle(network: Network) -> None:
         assert [loop.remove_signal_handler(signal.SIGTERM) for _ in range(2)] == [True, False]
         async with await asyncio.start_server(print, port=80) as server:
             assert server.sockets[0].getsockname() == (app.name, 80)
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(server.serve_forever(), 5)
         assert not server.is_serving()
 

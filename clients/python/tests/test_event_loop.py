@@ -267,7 +267,7 @@ def test_a_canceled_run_can_be_continued(create_network: StartNetwork) -> None:
         async with await aio.Network.open(address, name) as network, aio.EventLoop(network) as loop:
             texts: list[str] = []
             await loop.start(lambda app: app.on_message(lambda message: texts.append(message.text)), "n2")
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(loop.run_for(), 0.05)
             loop.call_later(1, lambda: asyncio.gather(network["n1"].send("a"), network["n1"].send("b")))
             await loop.run_until(lambda: texts == ["a", "b"])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from xml.etree import ElementTree
 
 import pytest
@@ -327,14 +326,3 @@ def test_junit_xml_and_the_terminal_each_show_the_timeline_and_the_command_once(
     for name, failure in failures.items():
         for expected in f"n1 sends {name}", f"::{name} --peerster-seed ":
             assert (failure.count(expected), terminal.count(expected)) == (1, 1)
-
-
-@pytest.mark.slow
-def test_plugin_stays_inactive_in_pytest_6(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Imitates pytest 6. `make verify CHECK=version-ranges` runs the real release."""
-    script = "import pytest; pytest.__version__ = '6.2.5'; del pytest.StashKey; raise SystemExit(pytest.main())"
-    pytester.makepyfile("def test_unrelated(): pass")
-    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # Other plugins also need pytest 7.
-    result = pytester.run(sys.executable, "-c", script, "-p", "pytest_peerster")
-    result.assert_outcomes(passed=1)
-    result.stdout.no_fnmatch_line("peerster: *")

@@ -145,7 +145,7 @@ def test_threads_of_a_canceled_restart_leave_a_later_restart_alone() -> None:
     async def restart_twice() -> None:
         async with await aio.Node.start() as node:
             asyncio.get_running_loop().set_default_executor(executor := LateExecutor())
-            with pytest.raises(asyncio.TimeoutError):
+            with pytest.raises(TimeoutError):
                 await asyncio.wait_for(node.restart(), 0.05)
             await node.restart()
             for function in executor.held or []:

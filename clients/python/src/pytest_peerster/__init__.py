@@ -22,11 +22,6 @@ section of ``.coveragerc``, or coverage.py misses the lines after a call that wa
 
 ``--peerster-runs`` sets up a shared fixture again with each seed, but pytest-repeat's ``--count`` does not. If a module
 fixture returns a function that starts a network lazily, that network ends with the first test that calls it.
-
-pytest loads this module in every project in which the package is installed. The plugin therefore stays inactive in
-pytest 6 and earlier, which cannot import its hooks.
 """
 
-import pytest
-
-pytest_plugins = ["pytest_peerster._plugin"] if int(pytest.__version__.split(".")[0]) >= 7 else []
+pytest_plugins = ["pytest_peerster._plugin"]
