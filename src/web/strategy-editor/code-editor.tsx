@@ -17,7 +17,7 @@ import {
   lineNumbers,
 } from '@codemirror/view';
 import { classHighlighter } from '@lezer/highlight';
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { StrategyError } from './evaluate.js';
 
 interface CodeEditorProps {
@@ -45,7 +45,8 @@ export function CodeEditor({ source, onEdit, error, shouldRevealError }: CodeEdi
     // A new state has no undo history. Otherwise, Undo would replace this draft with the previously displayed code.
     view.current.setState(EditorState.create({ doc: source, extensions: [EXTENSIONS, reportEdits] }));
   }, [source]);
-  useEffect(() => {
+  // The cursor moves before the error is painted. A later move could undo a selection that the user has just made.
+  useLayoutEffect(() => {
     const editor = view.current as EditorView;
     editor.dispatch({ effects: setError.of(error) });
     if (!shouldRevealError || error?.line === undefined) return;

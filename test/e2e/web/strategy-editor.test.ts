@@ -100,6 +100,20 @@ test('the strategy editor shows the line of a syntax or runtime error and stops 
   await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
 });
 
+// If the cursor moved later, it would undo a selection that the user has made in the meantime.
+test('the cursor is in the editor as soon as the error of a run is visible', async ({ server, page }) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  const observer = await page.evaluateHandle(() => ({
+    focus: new Promise((resolve) => {
+      new MutationObserver(() => {
+        if (document.body.innerText.includes('Error on line 3')) resolve(document.activeElement?.className);
+      }).observe(document.body, { childList: true, characterData: true, subtree: true });
+    }),
+  }));
+  await runStrategy(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
+  expect(await observer.evaluate(({ focus }) => focus)).toContain('cm-content');
+});
+
 test('the hints of the editor fit the error, and a strategy may export other declarations', async ({
   server,
   page,
