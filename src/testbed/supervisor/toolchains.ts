@@ -11,7 +11,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
+import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
 import { tryListDirectory } from '../../system/ensure-directory.js';
 
 export interface Toolchains {
@@ -48,6 +48,7 @@ function findTools(): readonly Tool[] {
     },
     { prefix: queryPrefix('rustc', '--print', 'sysroot') },
     ...['java', 'mvn', 'make', 'cc'].map((program) => ({ prefix: prefixOf(findOnPath(program)) })),
+    { prefix: queryCompilerPrefix() },
     { prefix: prefixOf(process.execPath), ownFiles: { bin: /^(node|npm|npx)$/, 'lib/node_modules': /^npm$/ } },
   ];
 }
@@ -77,6 +78,12 @@ export function findOnPath(program: string): string | undefined {
 function queryPrefix(program: string, ...args: string[]): string | undefined {
   const prefix = queryTool(program, ...args)?.trim() ?? '';
   return isAbsolute(prefix) ? prefix : undefined;
+}
+
+/** Returns the prefix of the GCC that `cc` uses. It differs from the prefix of `cc` if `cc` is a wrapper script. */
+function queryCompilerPrefix(): string | undefined {
+  const library = queryPrefix('cc', '-print-libgcc-file-name') ?? '';
+  return /^(.+)\/lib(64)?\/gcc\//.exec(normalize(library))?.[1];
 }
 
 /**

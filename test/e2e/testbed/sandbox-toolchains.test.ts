@@ -80,6 +80,15 @@ describe('the toolchains in the sandbox', requires('sandbox'), () => {
     expect(await runInSandbox(prefix, 'node --version')).toBe('works\n');
   });
 
+  test('a compiler works if cc is a wrapper script in another directory', async () => {
+    const [prefix, compiler] = [join(root, 'local'), join(root, 'gcc')];
+    writeScript(join(prefix, 'bin/node'), 'echo works');
+    writeScript(join(prefix, 'bin/cc'), `exec ${compiler}/bin/gcc "$@"`);
+    const library = `${compiler}/bin/../lib/gcc/x86_64-linux-gnu/16/libgcc.a`;
+    writeScript(join(compiler, 'bin/gcc'), `[ "$1" = -print-libgcc-file-name ] && echo ${library} || echo works`);
+    expect(await runInSandbox(prefix, 'cc')).toBe('works\n');
+  });
+
   test("the system's Maven starts, but its settings are hidden", requires('sandbox', 'maven'), async () => {
     expect(await runInSandbox('/usr', 'mvn --version; ls /etc/maven')).toMatch(/Apache Maven.*logging\nm2\.conf\n$/s);
   });
