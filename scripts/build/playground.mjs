@@ -17,7 +17,6 @@ const SHIMS = {
   'node:events': 'events.ts',
   'node:crypto': 'crypto.ts',
   'node:timers/promises': 'timers-promises.ts',
-  'node:v8': 'v8.ts',
 };
 
 /**
@@ -84,6 +83,7 @@ const withoutNode = {
       // Leave out all dynamic imports except the emulated engine. They load features that the playground does not use:
       // real-time engines, traffic checks for those engines, and custom strategies.
       if (kind === 'dynamic-import' && !path.endsWith('/emulated-engine.js')) return { path, external: true };
+      if (path.endsWith('/heap-size.js')) return { path: shimPath('heap-size.ts') };
       if (path.endsWith(EXTERNAL_NODE_MODULE)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };
     });

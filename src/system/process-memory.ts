@@ -1,6 +1,6 @@
 import { freemem, totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
 import { cgroupFreeMemory, cgroupMemoryLimit } from './cgroup.js';
+import { heapLimitBytes } from './heap-size.js';
 import { readProcFile } from './proc-file.js';
 
 /** Returns the memory of the machine or the container's limit, whichever is lower, in bytes. */
@@ -10,7 +10,7 @@ export function totalMemory(): number {
 
 /** Returns the memory available to this process, in bytes. This is the lower of the V8 heap limit and `totalMemory`. */
 export function processMemory(): number {
-  return Math.min(getHeapStatistics().heap_size_limit, totalMemory());
+  return Math.min(heapLimitBytes(), totalMemory());
 }
 
 /**

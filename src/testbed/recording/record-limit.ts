@@ -3,7 +3,7 @@
 // The limit depends on the largest heap that the run can get, and not on the heap of the current process, because a
 // worker pool repeats a run that has outgrown its worker's heap. The number of workers therefore changes no result.
 
-import { getHeapStatistics } from 'node:v8';
+import { heapLimitBytes } from '../../system/heap-size.js';
 import { formatBytes, formatCount } from '../../text/format.js';
 
 /** Fraction of the heap that the record may use. The nodes' own logs and the report need the rest. */
@@ -23,7 +23,7 @@ let maxHeapBytes: number | undefined;
 
 /** Returns the size of the largest heap that a run can get, in bytes. */
 export function getMaxHeapBytes(): number {
-  return maxHeapBytes ?? getHeapStatistics().heap_size_limit;
+  return maxHeapBytes ?? heapLimitBytes();
 }
 
 /** Sets the size of the largest heap that a run can get. The default is the heap limit of this process. */

@@ -1,7 +1,7 @@
 // Refuses runs that cannot fit in memory before they spend time on finding that out.
 
-import { getHeapStatistics } from 'node:v8';
 import { invalidSetting } from '../../core/protocol/errors.js';
+import { heapLimitBytes } from '../../system/heap-size.js';
 import { RecordLimit } from '../recording/record-limit.js';
 import { latestEndTimeMs, type Scenario } from '../scenario/scenario.js';
 import { countSenders, estimateMessagesPerSender } from '../scenario/workload.js';
@@ -16,7 +16,7 @@ export const MIN_NODE_BYTES = 4_400;
  * Throws INVALID_SETTING if the emulated nodes would nearly fill the heap. Such a run would be slow and might run out
  * of memory only after several minutes.
  */
-export function checkNodesFitInHeap(nodes: number, limit: number = getHeapStatistics().heap_size_limit): void {
+export function checkNodesFitInHeap(nodes: number, limit: number = heapLimitBytes()): void {
   if (nodes * MIN_NODE_BYTES <= limit) return;
   const megabytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
   throw invalidSetting(

@@ -2,6 +2,7 @@
 // any machine, the young generation is small, and garbage can grow to three times the live data.
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { heapLimitBytes, nodeOptions } from '../../../system/heap-size.js';
 import { totalMemory } from '../../../system/process-memory.js';
 import { BINARY_UNITS } from '../../../text/units.js';
 
@@ -23,21 +24,16 @@ export function heapBudgetBytes(): number {
 
 /** Returns the size of the largest heap that a run can get in this process or in a worker. */
 export function largestHeapBytes(): number {
-  return Math.max(getHeapStatistics().heap_size_limit, hasExplicitHeapLimit() ? 0 : heapBudgetBytes());
-}
-
-/** Returns the options that the user passed to Node.js. Workers inherit them. */
-function userOptions(): string {
-  return [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').replaceAll('_', '-');
+  return Math.max(heapLimitBytes(), hasExplicitHeapLimit() ? 0 : heapBudgetBytes());
 }
 
 /** Reports whether the user has chosen the heap limit. */
-export function hasExplicitHeapLimit(options = userOptions()): boolean {
+export function hasExplicitHeapLimit(options = nodeOptions()): boolean {
   return /--max-(old-space|heap)-size/.test(options);
 }
 
 /** Returns the Node.js flags for a heap of `bytes` bytes, omitting those that would override the user's options. */
-export function heapFlags(bytes: number, options = userOptions()): string[] {
+export function heapFlags(bytes: number, options = nodeOptions()): string[] {
   const total = Math.floor(bytes / MiB);
   const semiSpace = Math.min(MAX_SEMI_SPACE_MIB, 2 ** Math.floor(Math.log2(total / 16)));
   return [
@@ -48,7 +44,7 @@ export function heapFlags(bytes: number, options = userOptions()): string[] {
 
 /** Makes V8 collect garbage earlier as the heap grows, so that a huge run needs little more than its live data. */
 export function limitHeapGrowth(): void {
-  if (userOptions().includes('--heap-growing-percent')) return;
+  if (nodeOptions().includes('--heap-growing-percent')) return;
   setInterval(() => {
     const used = getHeapStatistics().used_heap_size;
     if (used < MAX_GARBAGE_BYTES / 2) return;

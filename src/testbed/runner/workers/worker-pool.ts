@@ -7,6 +7,7 @@
 // the task. Emulated runs are deterministic, so none of these decisions affects a result.
 import { setMaxListeners } from 'node:events';
 import { getHeapStatistics } from 'node:v8';
+import { heapLimitBytes } from '../../../system/heap-size.js';
 import { formatBytes } from '../../../text/format.js';
 import { BINARY_UNITS } from '../../../text/units.js';
 import { setMaxHeapBytes } from '../../recording/record-limit.js';
@@ -146,8 +147,8 @@ export class WorkerPool {
     const stopSignals = [signal, this.closed.signal];
     for (const each of stopSignals) each.addEventListener('abort', abort);
     const heapCheck = setInterval(() => {
-      const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-      if (signal.aborted || used < Math.min(MAX_LOCAL_HEAP_BYTES, limit / 3)) return;
+      const used = getHeapStatistics().used_heap_size;
+      if (signal.aborted || used < Math.min(MAX_LOCAL_HEAP_BYTES, heapLimitBytes() / 3)) return;
       this.isLocal = false;
       abort();
     }, 50);

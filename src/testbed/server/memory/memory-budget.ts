@@ -7,10 +7,10 @@
 // slice of its work. The growth of the heap since the previous call is charged to that network. If the live heap
 // exceeds the stop threshold, the network with the most recent growth is stopped. An idle network is never charged.
 
-import { getHeapStatistics } from 'node:v8';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../../node/limit-monitor.js';
+import { heapLimitBytes } from '../../../system/heap-size.js';
 import { formatBytes } from '../../../text/format.js';
 import { BINARY_UNITS } from '../../../text/units.js';
 import { EVENT_LOOP, type EventLoop } from '../../engines/time-slicing.js';
@@ -242,6 +242,6 @@ export class MemoryAccount {
 
 /** Returns a budget that relies on estimates alone, for networks that share a heap with an unrelated program. */
 export function createUnmeasuredBudget(): MemoryBudget {
-  const limitBytes = getHeapStatistics().heap_size_limit;
+  const limitBytes = heapLimitBytes();
   return new MemoryBudget({ limitBytes, usedBytes: () => 0, collect: () => {} });
 }

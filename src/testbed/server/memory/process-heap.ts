@@ -2,12 +2,9 @@
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { YOUNG_GENERATION_BYTES } from '../../../system/heap-size.js';
 import { processMemory } from '../../../system/process-memory.js';
-import { BINARY_UNITS } from '../../../text/units.js';
 import type { Heap } from './memory-budget.js';
-
-/** Default size of V8's young generation, which counts toward the heap limit but cannot store long-lived objects. */
-const YOUNG_GENERATION_BYTES = 48 * BINARY_UNITS.MiB;
 
 type Collector = (options?: { readonly type: 'minor' }) => void;
 
