@@ -72,7 +72,7 @@ export class Backlog {
   /** Returns whether to keep a message that the log is about to evict. If so, `endIteration` releases it later. */
   keeps(own: Origin, id: number): boolean {
     const { progress } = this;
-    if (id < progress.replicatedEnd(own) || !this.isProtected(own)) return false;
+    if (id < progress.replicatedEnd(own) || !this.keepsUnsent(own)) return false;
     this.watch ??= progress.watch('own');
     return true;
   }
@@ -81,7 +81,7 @@ export class Backlog {
   endIteration(): void {
     if (this.watch === undefined) return;
     const own = this.own as Origin;
-    own.releaseUnsent(this.isProtected(own) ? this.progress.replicatedEnd(own) : own.nextId);
+    own.releaseUnsent(this.keepsUnsent(own) ? this.progress.replicatedEnd(own) : own.nextId);
     if (own.hasUnsent) return;
     this.watch.cancel();
     this.watch = undefined;
@@ -97,6 +97,16 @@ export class Backlog {
 
   private isProtected(own: Origin): boolean {
     return this.progress.isDraining || this.progress.hasRecipient(own);
+  }
+
+  /**
+   * Suppose that this node restarts and publishes, and that a former neighbor then fills the log before it has answered
+   * the challenge of its address. That neighbor is about to become a recipient. Its address may also be spoofed, so it
+   * makes no publisher wait, and the node keeps no more for it than would fit in the log.
+   */
+  private keepsUnsent(own: Origin): boolean {
+    const { all, validated } = this.parts.peers;
+    return this.isProtected(own) || (validated.length < all.length && this.measureUsage(own) < 1);
   }
 
   private findFirstPosition(origins: readonly Origin[]): number {

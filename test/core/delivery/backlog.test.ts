@@ -183,6 +183,15 @@ describe('Backlog', () => {
     expect(query(harness, 1)).toMatchObject([{ content: { payload: 'mine' } }]);
   });
 
+  test('keeps an own message that a peer pushes out of the log before its address is validated', () => {
+    const harness = new NodeHarness({ settings: { maxLogEntries: 20, amplificationLimit: 3 } }).publish('mine');
+    harness.receive(a, ...texts(50).map((text, at) => rumorFrom('Ann', at + 1, text)));
+    expect([harness.nextId('Ann'), harness.node.backlogCount]).toEqual([51, 1]);
+    // The address may be spoofed, so it neither makes publishers wait nor lets the backlog grow without a limit.
+    for (const text of texts(100)) harness.publish(text);
+    expect([harness.node.backlogCount, harness.node.hasFullBacklog]).toEqual([20, false]);
+  });
+
   test('accepts any number of messages from its neighbors while it has unsent messages', () => {
     const harness = open().publish('mine');
     for (const origin of ['Ann', 'Far'])
