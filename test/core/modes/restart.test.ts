@@ -1,7 +1,14 @@
 // Tests how a node that has lost its log avoids reusing rumor IDs (I5 to I8 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { historyPacket, LISTED_ORIGINS, rumor, status, want } from '../../../src/core/protocol/packet.js';
+import {
+  historyPacket,
+  LISTED_ORIGINS,
+  rumor,
+  STANDARD_CAPABILITIES,
+  status,
+  want,
+} from '../../../src/core/protocol/packet.js';
 import { CourseHarness, courseVector, DEFAULT_CAPABILITIES, type NodeHarness, peer } from '../node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -280,6 +287,16 @@ describe('a restarted node with extensions', () => {
     const node = new CourseHarness({ settings: { extensions: 1, amplificationLimit: 10 } });
     node.receive(a, { kind: 'checkpoint', number: 1, entries: [] });
     expect(node.takePackets('challenge')).toHaveLength(1);
+  });
+
+  test('sends a checkpoint in time to a peer that restarts again while its earlier rumors are in flight', () => {
+    const node = extendedNode().receive(a, courseVector());
+    node.receive(b, rumor('Ann', 1, 'earlier'));
+    const afterRestart = { ...courseVector(), capabilities: STANDARD_CAPABILITIES };
+    node.receive(a, afterRestart).wait(1_700).clear();
+    node.receive(a, afterRestart, { kind: 'capabilityQuery', status: afterRestart });
+    node.wait(node.node.settings.idRecoveryTimeout / 2);
+    expect(node.takePackets('checkpoint').map(({ to }) => to)).toContain(a);
   });
 
   test('keeps waiting for discarded earlier rumors although another peer has none', () => {
