@@ -5,8 +5,8 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileS
 import { join, resolve } from 'node:path';
 import { run, runOrThrow } from '../../../scripts/lib/run.mjs';
 
-/** Packages from conda-forge. Wine 8 cannot start Node.js 26, and lacks functions that pip calls on Python 3.12. */
-const PACKAGES = ['nodejs=22', 'python=3.11'];
+/** Packages from conda-forge. Wine 8 cannot start Node.js 26. */
+const PACKAGES = ['nodejs=22', 'python=3.15'];
 /** Time limit for one command, in seconds. This limit only detects hangs. */
 const TIMEOUT_S = 1200;
 /** Variables with the paths of the certificates that npm and pip need behind a proxy. */
@@ -45,6 +45,9 @@ export async function setUpWine() {
   const flags = ['--yes', '--platform=win-64', '--override-channels', '--channel=conda-forge'];
   await runOrThrow('micromamba', ['create', ...flags, '-r', join(PREFIX, 'conda'), '-p', tools, ...PACKAGES]);
   rmSync(join(tools, 'lib'), { recursive: true, force: true }); // This directory would hide Python's Lib.
+  // Wine 8 lacks functions that `shutil` and `platform` call. Both modules have a fallback, which these lines select.
+  appendFileSync(join(tools, 'Lib/shutil.py'), 'vars(_winapi).pop("CopyFile2", None)\n');
+  rmSync(join(tools, 'DLLs/_wmi.pyd'));
   // Wine's cmd.exe would print the comment in the first line of this file.
   writeFileSync(join(tools, 'npm.cmd'), `@ECHO OFF\r\n${readFileSync(join(tools, 'npm.cmd'), 'utf8')}`);
   // Under Wine 8, a connection fails if TCP keepalive is enabled before the socket is connected, as npm does.
