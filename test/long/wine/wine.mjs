@@ -45,7 +45,7 @@ export async function setUpWine() {
   const flags = ['--yes', '--platform=win-64', '--override-channels', '--channel=conda-forge'];
   await runOrThrow('micromamba', ['create', ...flags, '-r', join(PREFIX, 'conda'), '-p', tools, ...PACKAGES]);
   rmSync(join(tools, 'lib'), { recursive: true, force: true }); // This directory would hide Python's Lib.
-  // Wine 8 lacks functions that `shutil` and `platform` call. Both modules have a fallback, which these lines select.
+  // Wine 8 lacks functions that `shutil` and `platform` call. Hiding the functions makes both modules use a fallback.
   appendFileSync(join(tools, 'Lib/shutil.py'), 'vars(_winapi).pop("CopyFile2", None)\n');
   rmSync(join(tools, 'DLLs/_wmi.pyd'));
   // Wine's cmd.exe would print the comment in the first line of this file.
