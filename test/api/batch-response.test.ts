@@ -43,8 +43,8 @@ const entries = fc
 
 test('a batch response decodes to the same messages as the response of the generated encoder', {
   tags: ['slow'],
-}, () => {
-  fc.assert(
+}, async () => {
+  await fc.assert(
     fc.property(fc.array(entries, { minLength: 1 }), (batch) => {
       const messages = batch.map((entry) =>
         toMessage(entry, CONTEXT.wallTime, encodeResumeTokenAfter(entry, CONTEXT.incarnation)),

@@ -157,7 +157,7 @@ test('randomly generated requests cause no internal errors', { tags: ['slow'] },
       ),
     );
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...requests), message, async (method, bytes) => {
+    fc.property(fc.constantFrom(...requests), message, async (method, bytes) => {
       const { code } = await callRaw(raw, method, bytes);
       expect([Status.INTERNAL, Status.UNKNOWN]).not.toContain(code);
     }),

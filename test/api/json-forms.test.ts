@@ -47,10 +47,10 @@ test('the generated code converts every field of a well-known type as the JSON g
   }
 });
 
-test('every Duration converts to the JSON of protobuf-es and back without a loss', () => {
+test('every Duration converts to the JSON of protobuf-es and back without a loss', async () => {
   const unit = fc.constantFrom(1n, 1_000n, 1_000_000n, 1_000_000_000n);
   const nanos = fc.oneof(...[MAX_NANOS, 2_000_000_000n].map((max) => fc.bigInt(-max, max)));
-  fc.assert(
+  await fc.assert(
     fc.property(nanos, unit, (exact, step) => {
       const total = exact - (exact % step);
       const duration = { seconds: total / 1_000_000_000n, nanos: Number(total % 1_000_000_000n) };

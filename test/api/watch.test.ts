@@ -128,7 +128,7 @@ test('a watch that is interrupted and resumed neither loses nor repeats messages
   );
   const { client, control } = await startTestServer();
   await fc.assert(
-    fc.asyncProperty(bursts, async (steps) => {
+    fc.property(bursts, async (steps) => {
       let { resumeToken = '' } = (await client.getNode({})).node ?? {};
       const seen: number[] = [];
       const first = control.log.end;

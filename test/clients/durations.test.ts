@@ -13,8 +13,8 @@ describe('toDuration', () => {
 });
 
 describe('fromDuration', () => {
-  test('fromDuration converts whole milliseconds back without rounding errors', () => {
-    fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 45 }), (ms) => fromDuration(toDuration(ms)) === ms));
+  test('fromDuration converts whole milliseconds back without rounding errors', async () => {
+    await fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 45 }), (ms) => fromDuration(toDuration(ms)) === ms));
   });
 
   test('fromDuration returns 0 for an unset Duration', () => {

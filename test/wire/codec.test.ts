@@ -21,8 +21,8 @@ import { fromHex } from './support/hex.js';
 import { decodeVectors, dialectOf, encodeVectors, extensionVectors } from './support/vectors.js';
 
 /** Asserts that `check` passes for random packets in both dialects. */
-function forAllPackets(check: (packet: WirePacket, form: Dialect) => void): void {
-  fc.assert(
+async function forAllPackets(check: (packet: WirePacket, form: Dialect) => void): Promise<void> {
+  await fc.assert(
     fc.property(anyPacket, dialect, (packet, form) => {
       check(packet, form);
     }),
@@ -31,8 +31,8 @@ function forAllPackets(check: (packet: WirePacket, form: Dialect) => void): void
 }
 
 describe('encode', () => {
-  test('decode returns the original packet for every encoded packet', () => {
-    forAllPackets((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
+  test('decode returns the original packet for every encoded packet', async () => {
+    await forAllPackets((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
   });
 
   test('decode ignores field 4 of a list request, which builds before 1.0 send', () => {
@@ -42,12 +42,12 @@ describe('encode', () => {
     expect(decode(fromHex(hex), 'course')).toEqual(list('a'));
   });
 
-  test('encodedSize equals the length of the encoded packet', () => {
-    forAllPackets((packet, form) => expect(encodedSize(packet)).toBe(encode(packet, form).length));
+  test('encodedSize equals the length of the encoded packet', async () => {
+    await forAllPackets((packet, form) => expect(encodedSize(packet)).toBe(encode(packet, form).length));
   });
 
-  test('encode produces the same bytes as the generated protobuf code', () => {
-    forAllPackets((packet, form) => {
+  test('encode produces the same bytes as the generated protobuf code', async () => {
+    await forAllPackets((packet, form) => {
       // The Go codec writes an empty packed list, but the generated code omits it.
       fc.pre(
         packet.kind !== 'searchReply' ||
@@ -58,13 +58,13 @@ describe('encode', () => {
     });
   });
 
-  test('encode writes fields in ascending order, because Go nodes ignore out-of-order fields', () => {
-    forAllPackets((packet, form) => expectAscending(explain(encode(packet, form), form).fields));
+  test('encode writes fields in ascending order, because Go nodes ignore out-of-order fields', async () => {
+    await forAllPackets((packet, form) => expectAscending(explain(encode(packet, form), form).fields));
   });
 
-  test('encode does not overwrite the datagrams that it returned earlier', () => {
+  test('encode does not overwrite the datagrams that it returned earlier', async () => {
     const seen: { readonly bytes: Uint8Array; readonly hex: string }[] = [];
-    forAllPackets((packet, form) => {
+    await forAllPackets((packet, form) => {
       const bytes = encode(packet, form);
       seen.push({ bytes, hex: toHex(bytes) });
     });

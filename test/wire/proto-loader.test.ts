@@ -45,21 +45,22 @@ function expectCodecToDecode(packet: WirePacket, form: Dialect): void {
 }
 
 /** Checks random packets in both dialects. A failure reports the seed, the shrunk packet and the replay command. */
-function checkRandomPackets(check: (packet: WirePacket, form: Dialect) => void): void {
-  for (const seed of seeds(3)) {
-    const result = fc.check(fc.property(anyPacket, dialect, check), { seed, numRuns: PACKETS_PER_SEED });
-    if (result.failed)
-      throw new Error(`${fc.defaultReportMessage(result)}\n${replayHint(seed)}`, { cause: result.errorInstance });
-  }
+async function checkRandomPackets(check: (packet: WirePacket, form: Dialect) => void): Promise<void> {
+  for (const seed of seeds(3))
+    await fc
+      .assert(fc.property(anyPacket, dialect, check), { seed, numRuns: PACKETS_PER_SEED })
+      .catch((error: Error) => {
+        throw new Error(`${error.message}\n${replayHint(seed)}`, { cause: error.cause });
+      });
 }
 
 describe('the UDP codec and @grpc/proto-loader', () => {
-  test('proto-loader decodes every field that the codec encodes', { tags: ['slow'] }, () => {
-    checkRandomPackets(expectLoaderToDecode);
+  test('proto-loader decodes every field that the codec encodes', { tags: ['slow'] }, async () => {
+    await checkRandomPackets(expectLoaderToDecode);
   });
 
-  test('the codec decodes every field that proto-loader encodes', { tags: ['slow'] }, () => {
-    checkRandomPackets(expectCodecToDecode);
+  test('the codec decodes every field that proto-loader encodes', { tags: ['slow'] }, async () => {
+    await checkRandomPackets(expectCodecToDecode);
   });
 
   // The random packets contain no address validation fields.

@@ -28,8 +28,8 @@ describe('parseFlags', () => {
     },
   );
 
-  test('parseFlags preserves arbitrary values in both the -name=value and -name value forms', () => {
-    assert(
+  test('parseFlags preserves arbitrary values in both the -name=value and -name value forms', async () => {
+    await assert(
       property(string(), (value) => {
         expect(parseClient([`-dest=${value}`]).dest).toBe(value);
         expect(parseClient(['-msg', value]).msg).toBe(value);

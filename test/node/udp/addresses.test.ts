@@ -64,8 +64,8 @@ describe('parseAddress', () => {
     expect(parseAddress('[::]:0', 'bind')).toEqual({ host: '::', port: 0, family: 6 });
   });
 
-  test('any IP address survives a round trip through formatAddress and parseAddress', () => {
-    assert(
+  test('any IP address survives a round trip through formatAddress and parseAddress', async () => {
+    await assert(
       property(oneof(ipV4(), ipV6()), integer({ min: 0, max: 65_535 }), (host, port) => {
         const once = parseAddress(formatAddress({ host, port }), 'bind');
         expect(parseAddress(formatAddress(once), 'bind')).toEqual(once);
@@ -73,7 +73,7 @@ describe('parseAddress', () => {
     );
   });
 
-  test('parseAddress either parses an arbitrary string or throws INVALID_ADDRESS', () => {
+  test('parseAddress either parses an arbitrary string or throws INVALID_ADDRESS', async () => {
     const outcome = (text: string): string => {
       try {
         return typeof parseAddress(text, 'peer').port;
@@ -81,7 +81,7 @@ describe('parseAddress', () => {
         return (error as PeersterError).code;
       }
     };
-    assert(property(string(), (text) => ['number', 'INVALID_ADDRESS'].includes(outcome(text))));
+    await assert(property(string(), (text) => ['number', 'INVALID_ADDRESS'].includes(outcome(text))));
   });
 });
 

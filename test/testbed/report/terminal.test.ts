@@ -62,8 +62,8 @@ describe('terminal output', () => {
     expect(out.mock.calls).toEqual([['  0.00 s  a:1 "one·two·[2J"\n']]);
   });
 
-  test('incremental repainting produces the same screen as a full redraw', () => {
-    fc.assert(
+  test('incremental repainting produces the same screen as a full redraw', async () => {
+    await fc.assert(
       fc.property(frames, (sequence) => {
         const terminal = new Emulator();
         let before: Frame = [];
@@ -115,8 +115,8 @@ test('the live display draws ten frames per second and closes the screen when it
 });
 
 describe('SVG recording', () => {
-  test('TerminalRecording reconstructs every frame from terminal output that is split at any position', () => {
-    fc.assert(
+  test('TerminalRecording reconstructs every frame from terminal output that is split at any position', async () => {
+    await fc.assert(
       fc.property(frames, fc.nat(), (sequence, split) => {
         const recording = new TerminalRecording();
         for (const [at, frame] of sequence.entries()) {
@@ -130,8 +130,8 @@ describe('SVG recording', () => {
     );
   });
 
-  test('framesToTimedSpans returns text spans from which every terminal frame can be reconstructed', () => {
-    fc.assert(
+  test('framesToTimedSpans returns text spans from which every terminal frame can be reconstructed', async () => {
+    await fc.assert(
       fc.property(frames, (sequence) => {
         const found = framesToTimedSpans(
           sequence.map((frame, at) => ({ at, frame })),

@@ -14,10 +14,10 @@ const SMALL_NODE_COUNT = 6;
 
 test('LinkTable matches a reference model after any sequence of link additions and removals', {
   tags: ['slow'],
-}, () => {
+}, async () => {
   const topologies = fc.constantFrom('ring', 'complete', 'star');
   const pairs = fc.array(fc.tuple(fc.nat(SMALL_NODE_COUNT - 1), fc.nat(SMALL_NODE_COUNT - 1)), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(topologies, pairs, (topology, changes) => {
       const base = makeLinks(topology, SMALL_NODE_COUNT, new Random(1));
       const linkTable = new LinkTable(base);

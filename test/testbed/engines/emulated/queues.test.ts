@@ -7,8 +7,8 @@ import { TimeQueue } from '../../../../src/testbed/engines/time-queue.js';
 
 const item = fc.record({ time: fc.integer({ min: 0, max: 40 }), later: fc.option(fc.integer({ min: 0, max: 20 })) });
 
-test('TimeQueue returns items by time and then by insertion order, including items added while draining', () => {
-  fc.assert(
+test('TimeQueue returns items by time and then by insertion order, including items added while draining', async () => {
+  await fc.assert(
     fc.property(fc.array(item, { maxLength: 200 }), (items) => {
       const queue = new TimeQueue<string>();
       const put: { time: number; name: string }[] = [];
@@ -42,9 +42,9 @@ test('TimeQueue accepts an earlier item while the items of a later time are bein
   expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
 });
 
-test('ActionQueue runs actions by time and then by insertion order, skipping canceled actions', () => {
+test('ActionQueue runs actions by time and then by insertion order, skipping canceled actions', async () => {
   const schedule = fc.array(fc.record({ at: fc.nat(20), isOff: fc.boolean() }), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(schedule, (list) => {
       const actions = new ActionQueue();
       const done: number[] = [];

@@ -67,8 +67,8 @@ describe('makeTopology', () => {
     ).toBe(links);
   });
 
-  test('every generator produces a connected graph without self-loops or duplicate links', () => {
-    fc.assert(
+  test('every generator produces a connected graph without self-loops or duplicate links', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 5, max: 40 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
         expect(areConnected(toLinks(topology))).toBe(true);
@@ -167,8 +167,8 @@ describe('makeTopology', () => {
     expect(bisect(make('line', 2))).toEqual([0, 1]);
   });
 
-  test('bisect produces two connected parts for every topology', () => {
-    fc.assert(
+  test('bisect produces two connected parts for every topology', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 3, max: 30 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
         const sides = bisect(topology);
@@ -282,9 +282,9 @@ describe('measureGraph', () => {
 
   test('the distance metrics match a separate search from each node, even in disconnected graphs', {
     tags: ['slow'],
-  }, () => {
+  }, async () => {
     const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
         const links = toLinks({
           nodes,
