@@ -132,9 +132,7 @@ test('a stream with an incomplete request gives way once it stalls', async () =>
 test('a connection survives a burst of canceled calls', { tags: ['slow'] }, async () => {
   const { budget, open } = await start();
   budget.limitBytes = LIMITS.callBytes;
-  // Node.js 20 has a fixed limit of 1,000.
-  const length = process.version.startsWith('v20.') ? 900 : 2_000;
-  const streams = Array.from({ length }, () => open('ListPeers'));
+  const streams = Array.from({ length: 2_000 }, () => open('ListPeers'));
   await expect.poll(() => budget.accounts.size).toBe(streams.length);
   for (const stream of streams) stream.close(constants.NGHTTP2_CANCEL);
   await expect.poll(() => budget.accounts.size).toBe(0);

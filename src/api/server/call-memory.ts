@@ -27,7 +27,6 @@ import { limitError, PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { runAfterParsing } from '../../system/patches/after-parsing.js';
 import { replaceDecompression, streamOfCall } from '../../system/patches/grpc-call.js';
 import { interceptStreams } from '../../system/patches/server-events.js';
 import { interceptChunks, observeWrites } from '../../system/patches/stream-traffic.js';
@@ -320,12 +319,9 @@ class GrpcCall extends MeteredCall {
     if (!stream.writableEnded) endCall(stream, error);
     if (!hasResponded) return;
     // If the client does not read, the status queues behind the unread responses, and their memory stays in use. A
-    // reset frees that memory. gRPC clients report this reset code as RESOURCE_EXHAUSTED. An incoming chunk can cause
-    // the eviction, and a reset from within the HTTP/2 parser could free the stream that the parser is working on.
-    runAfterParsing(() => {
-      stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
-      stream.destroy();
-    });
+    // reset frees that memory. gRPC clients report this reset code as RESOURCE_EXHAUSTED.
+    stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    stream.destroy();
   }
 
   protected closeConnection(): void {

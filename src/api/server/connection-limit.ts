@@ -16,7 +16,6 @@ import type { Socket, Server as TcpServer } from 'node:net';
 import { limitError, type PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS, type LimitName } from '../../core/protocol/limits.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { runAfterParsing } from '../../system/patches/after-parsing.js';
 import { isRequestTooLarge } from '../../system/patches/grpc-call.js';
 import { interceptStreams, onSessionWithSocket } from '../../system/patches/server-events.js';
 import { isPublic } from '../access/method-scopes.js';
@@ -162,7 +161,7 @@ export class ConnectionLimit {
       b[1].anonymous.size > a[1].anonymous.size ? b : a,
     );
     // A proxy may carry authorized calls on the same connection, so close the connection only if it has none.
-    if (calls > 0) for (const each of anonymous) runAfterParsing(() => each.destroy());
+    if (calls > 0) for (const each of anonymous) each.destroy();
     this.anonymousCount -= anonymous.size;
     anonymous.clear();
     if (calls === 0) this.evict(connection);

@@ -11,7 +11,6 @@ import type { Server, Socket } from 'node:net';
 import { inspect } from 'node:util';
 import { setLogger } from '@grpc/grpc-js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
-import { runAfterParsing } from '../../system/patches/after-parsing.js';
 import { wrapListeners } from '../../system/patches/server-events.js';
 import { emitWarning } from '../status.js';
 
@@ -61,7 +60,7 @@ export class DispatchGuard {
     try {
       dispatch();
     } catch (error) {
-      if (connection !== undefined) runAfterParsing(() => this.close(connection));
+      if (connection !== undefined) this.close(connection);
       const message = 'closed a connection after an internal error';
       if (this.monitor === undefined) emitWarning(message, error);
       else this.monitor.warn(message, { cause: inspect(error) });

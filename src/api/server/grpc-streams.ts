@@ -11,7 +11,6 @@ import {
 } from '@grpc/grpc-js';
 import { Status } from 'nice-grpc-common';
 import type { PeersterError } from '../../core/protocol/errors.js';
-import { runAfterParsing } from '../../system/patches/after-parsing.js';
 import { streamOfCall } from '../../system/patches/grpc-call.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 
@@ -58,12 +57,10 @@ function pingAndReset(session: Http2Session, streams: readonly ServerHttp2Stream
   if (streams.length === 0 || session.destroyed) return void streamsToReset.delete(session);
   const next: ServerHttp2Stream[] = [];
   streamsToReset.set(session, next);
-  session.ping(() =>
-    runAfterParsing(() => {
-      for (const stream of streams) if (!stream.destroyed) stream.close(constants.NGHTTP2_CANCEL);
-      pingAndReset(session, next);
-    }),
-  );
+  session.ping(() => {
+    for (const stream of streams) if (!stream.destroyed) stream.close(constants.NGHTTP2_CANCEL);
+    pingAndReset(session, next);
+  });
 }
 
 /**
@@ -72,7 +69,7 @@ function pingAndReset(session: Http2Session, streams: readonly ServerHttp2Stream
  */
 export function endCall(stream: ServerHttp2Stream, cause: PeersterError): void {
   if (stream.destroyed || stream.closed) return;
-  if (stream.writableEnded) return runAfterParsing(() => stream.close(constants.NGHTTP2_REFUSED_STREAM));
+  if (stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
   if (!stream.headersSent) setTimeout(resetAfterStatus, RESET_DELAY_MS, stream).unref();
   const { error, details } = toStatus(cause);
   const metadata = new Metadata();

@@ -68,7 +68,7 @@ function protectPort(options: SharedPortOptions, control: AccessControl): Shared
   if (options.listeners.length === 0)
     throw new PeersterError(
       'UNSUPPORTED',
-      'TLS and token authentication require Node.js 20.16 or later (22.3 or later on Node.js 22)',
+      'TLS and token authentication are unavailable with this version of @grpc/grpc-js',
     );
   for (const listener of options.listeners) protectGrpc(listener, control, options.connections);
   return new SharedPort(options);

@@ -120,7 +120,7 @@ test.each(CASES)('%s (%s) serves an authorized client after fuzzed connections',
   expect(server.errorLines.length, hint).toBeLessThan(30);
 });
 
-// Without src/system/patches/session-shutdown.ts, about one of these connections in 1,000 crashes Node.js 20.
+// Guards against a return of nodejs/node#64113 and #64850, with which about one of these connections in 1,000 crashes.
 test('thousands of fuzzed HTTP/2 connections do not corrupt the heap of one node', async () => {
   const server = startNode({ tls: undefined, tokenFile: undefined }, '--gui-port=0');
   const grpcPort = portOf(`http://${(await server.ready()).uiAddress}`) as number;
