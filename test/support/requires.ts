@@ -13,7 +13,7 @@ declare module 'vitest' {
   }
 }
 
-type Prerequisite = Tool | 'linux' | 'root' | 'ipv6' | 'sandbox' | 'grpcurl' | 'maven';
+type Prerequisite = Tool | 'linux' | 'ipv6' | 'sandbox' | 'grpcurl' | 'maven';
 
 const skipReasonCache = new Map<Prerequisite, string | undefined>();
 
@@ -40,7 +40,6 @@ function findSkipReason(prerequisite: Prerequisite): string | undefined {
 
 function checkPrerequisite(prerequisite: Prerequisite): string | undefined {
   if (prerequisite === 'linux') return process.platform === 'linux' ? undefined : 'Linux is required.';
-  if (prerequisite === 'root') return process.getuid?.() === 0 ? undefined : 'Root privileges are required.';
   if (prerequisite === 'ipv6') {
     const addresses = Object.values(listInterfaces()).flat();
     return addresses.some((entry) => entry?.address === '::1') ? undefined : 'The IPv6 loopback address is required.';

@@ -1,11 +1,10 @@
 import { once } from 'node:events';
-import { chownSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { build } from 'esbuild';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { makePartialFilePath } from '../../src/system/partial-files.js';
-import { requires } from '../support/requires.js';
 import { newDirectory } from '../support/test-directory.js';
 
 test('a worker thread keeps the partial files of the other threads in its process', { tags: ['slow'] }, async () => {
@@ -23,14 +22,20 @@ test('a worker thread keeps the partial files of the other threads in its proces
   expect(readdirSync(directory)).toEqual([basename(partial)]);
 });
 
-test('a process removes the orphaned temporary directories of its own user only', requires('root'), async () => {
+test.for([
+  ['removes an orphaned temporary directory of its own user', 0, ['new']],
+  ['keeps an orphaned temporary directory of another user', 1, ['new', 'orphan']],
+] as const)('a process %s', async ([, userOffset, remaining]) => {
   const directory = newDirectory();
   vi.stubEnv('TMPDIR', directory);
   onTestFinished(() => void vi.unstubAllEnvs());
   const deadProcess = basename(makePartialFilePath(directory)).replace(/^\.peerster-(\w+)-.*/, '$1_99999999_');
-  for (const kind of ['own', 'foreign']) mkdirSync(join(directory, `peerster-${kind}-${deadProcess}`));
-  chownSync(join(directory, `peerster-foreign-${deadProcess}`), 61_002, 61_002);
+  mkdirSync(join(directory, `peerster-orphan-${deadProcess}`));
+  // Only root can change the owner of the directory, so the test changes the user of the process instead.
+  const getuid = vi.spyOn(process as Required<typeof process>, 'getuid');
+  getuid.mockReturnValue(statSync(directory).uid + userOffset);
+  onTestFinished(() => getuid.mockRestore());
   vi.resetModules(); // Only the first call in a process removes orphans.
   (await import('../../src/system/partial-files.js')).makeTemporaryDirectory('new');
-  expect(readdirSync(directory).map((name) => name.split('-')[1])).toEqual(['foreign', 'new']);
+  expect(readdirSync(directory).map((name) => name.split('-')[1])).toEqual(remaining);
 });
