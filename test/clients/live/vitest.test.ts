@@ -9,8 +9,6 @@ import { newDirectory } from '../../support/test-directory.js';
 /** A node_modules directory with Peerster and another version of Vitest, from `make verify CHECK=version-ranges`. */
 const INSTALLED = process.env['INSTALLED_MODULES'];
 const MODULES = INSTALLED ?? join(ROOT, 'node_modules');
-/** clients/typescript/src/testing/vitest.ts describes the limits of Vitest 3. */
-const IS_VITEST_3 = readFileSync(join(MODULES, 'vitest/package.json'), 'utf8').includes('"version": "3.');
 
 function createProject() {
   const [cwd, temporary] = [newDirectory(), newDirectory()];
@@ -57,9 +55,7 @@ test.for(['npx vitest run fake-timers --pool=threads', 'FAKE_BEFORE_IMPORT=1 npx
 test('a test fails if and only if a node exits unasked or violates the protocol', async () => {
   const program = join(ROOT, 'test/fixtures/stdio-node/node.mjs');
   const output = await createProject().run(`PROGRAM='${program}' npx vitest run node-failures`);
-  expect(output).toContain(
-    IS_VITEST_3 ? 'Tests  14 failed | 10 passed | 1 skipped (25)' : 'Tests  15 failed | 10 passed (25)',
-  );
+  expect(output).toContain('Tests  15 failed | 10 passed (25)');
   expect(output).not.toMatch(/× .* > passes|✓ .* > fails/);
   expect(output).toMatch(/Error: at 0.000 s, n2 crashed: .*the planted bug.*call expectExit\(\).*to replay this run/s);
   expect(output).toContain('node "alice" has exited with signal SIGKILL');
@@ -93,7 +89,7 @@ test.for(['forks', 'threads'])('the printed command selects the same configurati
     }));`;
   writeFileSync(join(cwd, 'odd.check.mjs'), suite);
   const output = await run('npx vitest run -c checks.config.mjs');
-  const command = `${/to replay this run: (.*)/.exec(output)?.[1]}${IS_VITEST_3 ? ' -c checks.config.mjs' : ''}`;
+  const command = `${/to replay this run: (.*)/.exec(output)?.[1]}`;
   expect(await run(command)).toContain('1 failed | 1 skipped (2)');
 });
 

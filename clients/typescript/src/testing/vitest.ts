@@ -1,9 +1,8 @@
 /**
  * `peerster/vitest`: Vitest fixtures that start nodes and networks.
  *
- * The printed replay and shrink commands repeat Vitest's `--config` option. On Windows and with Vitest 3, append the
- * option yourself, or the replay uses the default configuration. With Vitest 3.0, a test that skips itself stays
- * skipped even if one of its nodes has failed.
+ * The printed replay and shrink commands repeat Vitest's `--config` option. On Windows, append the option yourself,
+ * or the replay uses the default configuration.
  *
  * The tests of one process share a server, and Vitest uses one process per test file unless you pass `--no-isolate`. A
  * network from `beforeAll` has the same seed in all runs of `PEERSTER_TEST_RUNS`.
