@@ -1,6 +1,6 @@
 module github.com/peerster/peerster/examples/node
 
-go 1.21
+go 1.27
 
 require github.com/peerster/peerster/clients/go/gossipnode v0.0.0
 

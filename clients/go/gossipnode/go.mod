@@ -1,3 +1,3 @@
 module github.com/peerster/peerster/clients/go/gossipnode
 
-go 1.21
+go 1.27
