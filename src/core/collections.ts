@@ -42,15 +42,3 @@ export function concatenate(parts: readonly ArrayLike<number>[]): Uint8Array {
   }
   return whole;
 }
-
-/** Groups items by key, in the order of each key's first occurrence. Replaces `Map.groupBy`, which Node.js 20 lacks. */
-export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
-  const groups = new Map<K, [T, ...T[]]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
-}

@@ -1,8 +1,8 @@
 // Reads the CPU and memory limits that Linux control groups (v1 and v2) impose on this process. Containers, systemd
 // and Slurm set such limits.
 //
-// Node.js reports them only in part. `process.constrainedMemory()` ignores the limits of parent groups,
-// `process.availableMemory()` counts the page cache as used, and Node.js 20 ignores CPU quotas.
+// Node.js reports them only in part. `process.constrainedMemory()` ignores the limits of parent groups, and
+// `process.availableMemory()` counts the page cache as used.
 import { availableParallelism } from 'node:os';
 import { readProcFile } from './proc-file.js';
 

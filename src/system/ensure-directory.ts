@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
  * Creates a directory and any missing parents. File system errors propagate to the caller.
  *
  * This function replaces the `recursive` option of `mkdirSync`, which loops forever if the parent exists but does not
- * allow new directories, as in /proc. Node.js 20.20 has this fault, and Node.js 26.15 does not.
+ * allow new directories, as in /proc. Node.js 26.7 has this fault, and Node.js 26.15 does not.
  */
 export function ensureDirectory(path: string, mode = 0o777): void {
   const error = makeDirectory(path, mode);

@@ -23,8 +23,7 @@ export const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 /**
  * Returns a signal that is aborted after `ms` milliseconds.
  *
- * `AbortSignal.timeout` is not used because it rejects fractional and very long delays. In Node.js 20, its signal can
- * also be garbage collected and never fire if only `AbortSignal.any` refers to it.
+ * `AbortSignal.timeout` is not used because it rejects fractional and very long delays.
  */
 export function timeoutSignal(ms: number): AbortSignal {
   const controller = new AbortController();

@@ -28,7 +28,7 @@ export function validateName(name: string, owner = 'node'): string {
 export function findNameError(name: string): string | undefined {
   if (name === '') return 'must not be empty';
   if (name.search(UNPRINTABLE) >= 0) return 'must not contain control characters or line breaks';
-  if (/\p{Cs}/u.test(name)) return 'must be well-formed Unicode';
+  if (!name.isWellFormed()) return 'must be well-formed Unicode';
   if (name.trim() !== name) return 'must not start or end with whitespace';
   if (utf8Length(name) > LIMITS.nameBytes) return `must be at most ${LIMITS.nameBytes} bytes long`;
   return undefined;

@@ -294,7 +294,7 @@ export function validateMessageText(text: string): void {
   if (text === '')
     throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
   // UTF-8 cannot encode an unpaired surrogate, so peers would receive a different text than this node has stored.
-  if (/\p{Cs}/u.test(text))
+  if (!text.isWellFormed())
     throw new PeersterError(
       'INVALID_TEXT',
       'message text is not well-formed Unicode: it contains an unpaired surrogate',

@@ -1,6 +1,5 @@
 // Words the failures of a submission for its author, with their evidence. Nothing here changes the points.
 
-import { groupBy } from '../../core/collections.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, listEvidence } from '../../testbed/checker/result.js';
 import { findFailedAssertions } from '../../testbed/report/results.js';
@@ -152,7 +151,7 @@ function getPreventedFailures(
   requirements: readonly RequirementGrade[],
 ): readonly GradeFailure[] {
   const prevented = requirements.filter(({ outcome, cost }) => outcome === 'prevented' && cost > 0);
-  return [...groupBy(prevented, ({ note }) => note)].map(([note, group]) => ({
+  return [...Map.groupBy(prevented, ({ note }) => note)].map(([note, group]) => ({
     title: `${note}; this prevented the checks of ${joinIds(group)}`,
     details: group.map(({ requirement, statement }) => `${requirement}: ${statement}`),
     evidence: [],

@@ -4,7 +4,6 @@
 // grade for "Participant 7" to an unrelated student. A row therefore gets a grade only if the name matches too.
 import { parse } from 'csv-parse/sync';
 import { stringify } from 'csv-stringify/sync';
-import { groupBy } from '../../core/collections.js';
 import type { ClassGrades, Grade } from './grade-class.js';
 import type { Author } from './platforms.js';
 
@@ -84,8 +83,11 @@ export function fillWorksheet({ header, rows }: MoodleWorksheet, { grades, gradi
   const read = (row: Row, column: Column) => row[findColumn(header, column)] ?? '';
   const idOf = (row: Row) => /\d*$/.exec(read(row, 'identifier'))?.[0] ?? '';
   const maximumOf = (row: Row) => Number(read(row, 'maximum').replace(',', '.')) || maxPoints;
-  const groups = groupBy(new Set(rows.map((row) => read(row, 'group'))), simplify);
-  const byAuthor = groupBy(grades, ({ result: { author } }) => author?.platform === 'Moodle' && simplify(author.name));
+  const groups = Map.groupBy(new Set(rows.map((row) => read(row, 'group'))), simplify);
+  const byAuthor = Map.groupBy(
+    grades,
+    ({ result: { author } }) => author?.platform === 'Moodle' && simplify(author.name),
+  );
   const findGrades = (row: Row): readonly Grade[] => {
     const [id, group] = [idOf(row), simplify(read(row, 'group'))];
     // With blind marking, the export has the word "Participant" instead of a name. Before version 4.1, Moodle exports a

@@ -1,7 +1,6 @@
 // Renders the HTML reports for a graded class: an overview for the instructor, and a page for each student that lists
 // the problems to fix. Each page is a self-contained file.
 
-import { groupBy } from '../../core/collections.js';
 import { joinPath } from '../../testbed/builds/recipes/source-tree.js';
 import type { TextFile } from '../../testbed/network-file/schema/shape.js';
 import { distribution } from '../../testbed/recording/statistics.js';
@@ -209,7 +208,7 @@ function pointsSection({ parts, total }: Grade): Section | undefined {
 function untestedSection({ requirements }: Grade): Section | undefined {
   const untested = requirements.filter(({ note, cost }) => note !== '' && cost === 0);
   if (untested.length === 0) return undefined;
-  const rows = [...groupBy(untested, ({ note }) => note)].map(([note, group]) => [joinIds(group), note]);
+  const rows = [...Map.groupBy(untested, ({ note }) => note)].map(([note, group]) => [joinIds(group), note]);
   return {
     heading: 'Not tested',
     caption: 'These requirements could not be observed and cost no points.',

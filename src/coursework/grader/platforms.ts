@@ -6,7 +6,6 @@
 //   GitHub Classroom  gossip-submissions/gossip-ann/               gh classroom clone student-repos
 import { basename, resolve } from 'node:path';
 import { parse } from 'yaml';
-import { groupBy } from '../../core/collections.js';
 import { stripArchiveExtension } from './unpack.js';
 
 /** A student or group, as a platform identifies it. */
@@ -86,7 +85,7 @@ export function identifyUploads(
     const upload = identify(entry);
     return upload === undefined ? [] : { entry, ...upload };
   });
-  const authors = [...groupBy(uploads, (each) => getAuthorKey(each.entry, each)).values()];
+  const authors = [...Map.groupBy(uploads, (each) => getAuthorKey(each.entry, each)).values()];
   const genuine = authors.filter((own) => !imitatesCanvas(own, authors.length === 1));
   return new Map(genuine.flat().map((each) => [each.entry, each]));
 }
@@ -100,7 +99,7 @@ function imitatesCanvas(uploads: readonly Upload[], isOnlyAuthor: boolean): bool
   const files = uploads.filter(({ fileId }) => fileId !== undefined);
   if (isOnlyAuthor && files.length > 2) return true;
   const named = files.filter(({ fileName = '' }) => isOnlyAuthor || !/^\d+_/.test(fileName));
-  return [...groupBy(named, ({ fileId }) => fileId).values()].some(
+  return [...Map.groupBy(named, ({ fileId }) => fileId).values()].some(
     (same) => new Set(same.map(({ fileName = '' }) => stripArchiveExtension(fileName))).size > 1,
   );
 }

@@ -1,6 +1,5 @@
 // The students of a class, their submissions, and the names under which the submissions appear in reports.
 import { basename } from 'node:path';
-import { groupBy } from '../../core/collections.js';
 import { INSPECTION_TIMEOUT_MS } from '../../testbed/builds/recipes/source-tree.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import { type Author, parseUploadName } from './platforms.js';
@@ -92,7 +91,7 @@ const MAX_NAME_CHARS = 300;
 export function withUniqueNames(found: readonly Submission[]): readonly Submission[] {
   // Normalize to NFC because macOS stores accented letters in decomposed form.
   const submissions = found.map((each) => ({ ...each, name: each.name.slice(0, MAX_NAME_CHARS).normalize('NFC') }));
-  const byName = groupBy(submissions, ({ name }) => name);
+  const byName = Map.groupBy(submissions, ({ name }) => name);
   const taken = new Set<string>();
   return submissions.map((each) => {
     const others = byName.get(each.name) as Submission[];

@@ -9,7 +9,6 @@
 // - A *false failure* is a report that a member has failed, although the two nodes were connected during all of the
 //   preceding 2 × (`linkTimeout` + `failureDelay`). This margin excuses late reports of outages that have just ended.
 
-import { groupBy } from '../../core/collections.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { MemberChangeReason } from '../../core/protocol/member.js';
 import { settings } from '../../core/protocol/settings.js';
@@ -230,14 +229,15 @@ export class MembershipMonitor implements NetworkObserver {
     const [before, after] = [this.components, findComponents(this.engine, this.faults)];
     // The nodes of one group were in the same component before the change, and still are. Comparing groups instead of
     // nodes avoids visiting all pairs of nodes for every crash.
-    const groups = groupBy(after.keys(), (node) => `${before[node]} ${after[node]}`);
-    const changed = [...groups.values()].filter(([first]) => before[first] !== after[first]);
+    const byChange = Map.groupBy(after.keys(), (node) => `${before[node]} ${after[node]}`);
+    const groups = [...byChange.values()] as [number, ...number[]][];
+    const changed = groups.filter(([first]) => before[first] !== after[first]);
     if (changed.length === 0) return;
     this.componentTrace = this.componentTrace.filter(({ until }) => at - until <= this.marginMs);
     this.componentTrace.push({ until: at, components: before });
     this.components = after;
     for (const nodes of changed)
-      for (const others of groups.values()) {
+      for (const others of groups) {
         const [a, b] = [nodes[0], others[0]];
         const isUnchanged = !areApart(before, a, b) && !areApart(after, a, b);
         if (!isUnchanged) this.updateOutages(at, nodes, others);

@@ -104,7 +104,7 @@ export class NodeAttachment {
     if (version !== VERSION && !IS_FROM_SOURCE)
       throw new PeersterError(
         'UNSUPPORTED',
-        `version mismatch: ${name} runs version ${version}, but the testbed runs ${VERSION}; use the same version everywhere`,
+        `version mismatch: ${name} runs version ${version}, but the testbed runs ${VERSION}; install the same version of Peerster for the node and the testbed`,
       );
   }
 

@@ -3,7 +3,6 @@
 // The timeline is HTML rather than an SVG chart, so that its text keeps its size at any width. If there are too many
 // faults for a lane each, all faults of one kind share a lane, and a table lists their times.
 
-import { groupBy } from '../../../core/collections.js';
 import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import type { NetworkReport } from '../../recording/network-report.js';
@@ -182,9 +181,9 @@ interface Fault extends Disruption {
 type Lane = readonly [Fault, ...Fault[]];
 
 function mergeSimultaneous(disruptions: readonly Disruption[]): Fault[] {
-  const groups = groupBy(disruptions, ({ kind, start, end }) => `${kind} ${formatPeriod(start, end)}`);
+  const groups = Map.groupBy(disruptions, ({ kind, start, end }) => `${kind} ${formatPeriod(start, end)}`);
   return [...groups.values()].map((group) => ({
-    ...group[0],
+    ...(group[0] as Disruption),
     subject: formatNames(group.map(({ subject }) => subject)),
     count: group.length,
   }));
@@ -193,12 +192,12 @@ function mergeSimultaneous(disruptions: readonly Disruption[]): Fault[] {
 /** Gives each fault its own lane, except for the most frequent kinds if there would be too many lanes. */
 function assignLanes(faults: readonly Fault[]): Lane[] {
   let count = faults.length;
-  const kinds = [...groupBy(faults, ({ kind }) => kind).values()].sort((a, b) => b.length - a.length);
+  const kinds = [...Map.groupBy(faults, ({ kind }) => kind).values()].sort((a, b) => b.length - a.length);
   const lanes = kinds.flatMap((group): Lane[] => {
     // A lane for one or two faults would save little space and hide their times.
     if (count <= MAX_FAULT_LANES || group.length <= 2) return group.map((fault) => [fault]);
     count -= group.length - 1;
-    return [group];
+    return [group as [Fault, ...Fault[]]];
   });
   return lanes.sort(([a], [b]) => a.start - b.start);
 }

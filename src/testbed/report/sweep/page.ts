@@ -1,7 +1,6 @@
 // The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter.
 // Sortable tables list all combinations.
 
-import { groupBy } from '../../../core/collections.js';
 import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { formatNames } from '../../scenario/node-patterns.js';
@@ -146,7 +145,7 @@ function panelsOf(
   { parameters, combinations }: SweepMedians,
   { panels }: ChartLayout,
 ): Map<string, CombinationMedians[]> {
-  return groupBy(combinations, ({ values }) => describeValues(parameters, values, panels));
+  return Map.groupBy(combinations, ({ values }) => describeValues(parameters, values, panels));
 }
 
 /** Formats the values of the parameters at the given indexes, for example `coin 0.5, loss 5%`. */

@@ -6,7 +6,6 @@
 // sweep resumes from its last save. The results depend only on the saved runs.
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { groupBy } from '../../../core/collections.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS, settingUnit } from '../../../core/protocol/settings.js';
@@ -310,7 +309,7 @@ export function* yieldRunsUntilPrecise(
 
 /** Groups runs by combination, preserving their order. */
 export function groupByCombination(runs: readonly PlannedRun[]): readonly (readonly PlannedRun[])[] {
-  return [...groupBy(runs, ({ combination }) => combination).values()];
+  return [...Map.groupBy(runs, ({ combination }) => combination).values()];
 }
 
 /** Results of finished runs, keyed by run number. */
