@@ -155,8 +155,8 @@ docs-packages: need-node
 	@node scripts/build/install.mjs run docs
 
 need-node:
-	@command -v node >/dev/null 2>&1 || { echo "Peerster needs Node.js 20.19 or later, but 'node' is not on the PATH." >&2; exit 1; }
-	@node -e 'var v = process.versions.node; if (v.localeCompare("20.19", "en", { numeric: true }) < 0) { console.error("Peerster needs Node.js 20.19 or later, but found version " + v + "."); process.exit(1) }'
+	@command -v node >/dev/null 2>&1 || { echo "Peerster requires Node.js 26.7 or later, but 'node' is not on the PATH." >&2; exit 1; }
+	@node scripts/build/check-node.mjs
 	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, but 'npm' is not on the PATH." >&2; exit 1; }
 
 # The installed packages are an input, because the build adds type declarations only if TypeScript is installed.

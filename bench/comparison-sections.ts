@@ -5,14 +5,13 @@ import {
   FAILURE_CHART_TITLE,
   formatFailureTable,
   formatNewClusterTable,
-  formatNodeGain,
   formatRow,
   formatThirdSystemTable,
   formatWholeTestTable,
   formatWorkloadTables,
 } from './harness/comparison-report.js';
 import type { Results } from './harness/results.js';
-import { NATS_VERSION, NODE_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
+import { NATS_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
 import { FIRST_BURSTS, MEASURED_TURNS, PAUSE_MS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
 import { BATCHED_MESSAGES, CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
 import { WARM_TESTS, WARM_UP_TESTS } from './measurements/whole-test.js';
@@ -27,7 +26,7 @@ function formatWholeTest(results: Results): string {
   return `## A whole test
 
 A Go test (\`bench/comparison/whole_test.go\`) starts five fully linked nodes, delivers 100 messages, kills and restarts one
-node, and stops. Peerster runs with its default settings on Node.js ${NODE_VERSION}, and the other systems have the setup of the
+node, and stops. Peerster runs with its default settings, and the other systems have the setup of the
 [next section](#new-nodes-and-single-calls). Each cell shows the median and the range of the rounds, so the steps may not add up to the total.
 The speed of a shared machine drifts, so the times vary between recordings. Each ratio compares two tests of the same round.
 
@@ -71,9 +70,6 @@ longer to start than Serf and core NATS. The
 [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program), a Node.js program without any protocol, shows how much of
 that cost comes from the platform.
 
-**Use a recent Node.js version.** Peerster and the floor run on Node.js ${NODE_VERSION}, which gives a harness
-${formatNodeGain(results)} the message rate of Node.js 20, depending on the round.
-
 - **Time from the start to the first delivery** runs from the start of the first process until all five watchers have the
   first message. It includes Serf's join, and JetStream's election and the creation of its stream and consumers. In some
   rounds, JetStream elects a leader only after an election timeout of several seconds.
@@ -104,7 +100,7 @@ function formatFailures(results: Results): string {
 
 Five servers on one machine store every message on disk. A publisher starts a call with a 100-byte message every 20 ms,
 and a watcher reads from a second server. Some of the other three servers fail for ten seconds, and are then restarted
-or resumed. Both systems encrypt the traffic between their servers and use their default timeouts. Peerster runs on Node.js ${NODE_VERSION}, and nats-server has version
+or resumed. Both systems encrypt the traffic between their servers and use their default timeouts. nats-server has version
 ${NATS_VERSION}. A run fails unless the
 watcher receives every acknowledged message exactly once.
 
@@ -156,8 +152,8 @@ loss of the Peerster node that has published the messages.`;
 function formatHealthyCluster(results: Results): string {
   return `## A healthy cluster, beside NATS JetStream
 
-Five server processes and one Go client process share the machine. Peerster runs on Node.js ${NODE_VERSION}, as in the
-container image. The first workload has one publisher of 100-byte messages in batches of 250, one watcher on each server,
+Five server processes and one Go client process share the machine.
+The first workload has one publisher of 100-byte messages in batches of 250, one watcher on each server,
 and storage in memory. The other workloads change only what their names state. The 100 watchers are spread evenly over the servers, each
 with its own connection. A run fails unless every watcher receives every message once, unchanged and in the order of its
 sender.

@@ -29,7 +29,7 @@ verify-extended:
 ## Runs tests on the oldest and newest allowed versions of Node.js, Vitest, Python, Go and the clients' dependencies.
 ## Duration: 30 minutes
 ## Requires: Go and Python; downloads the other versions
-## ARGS: [{node,vitest,python,go}-{oldest,newest} | gossipnode]...
+## ARGS: [{vitest,python,go}-{oldest,newest} | node-newest]...
 verify-version-ranges: venv
 	@sh test/long/version-ranges.sh $(ARGS)
 
@@ -47,24 +47,13 @@ verify-audit: venv
 	$(call reject-args)
 	@sh test/long/audit.sh
 
-## Runs `make run` and `make test-all` on the pinned release of each other supported version of Node.js. Omits the
-## spelling check, because cspell does not run on Node.js 20.
-## Duration: 90 minutes
-## Requires: the tools for `make test-all`; installs the other Node.js versions from npm
-## ARGS: [MAJOR_VERSION]...
-verify-node-versions:
-	@for major in $(or $(ARGS),$(OTHER_NODE_MAJORS)); do \
-		($(call use-node,$$major) && $(TEST_ENV) $(MAKE) run ARGS=--once \
-			&& $(MAKE) test-all ARGS= ALL_STEPS='$(filter-out check-spelling $(NODE_STEPS),$(ALL_STEPS))') \
-			|| failed="$$failed $$major"; \
-	done; [ -z "$$failed" ] || { echo "FAIL  Node.js$$failed"; exit 1; }
-
-## Installs from a clone with pip and npm for Windows under Wine, and runs the README's tests and two tutorial chapters.
-## Duration: 10 minutes
-## Requires: Linux on x86-64, Wine, binutils, Go and micromamba; installs Node.js and Python for Windows from conda-forge
-verify-wine:
+## Runs `make run` and `make test-all` on the oldest supported Node.js.
+## Duration: 40 minutes
+## Requires: the tools for `make test-all`
+verify-oldest-node: $(OLDEST_NODE)
 	$(call reject-args)
-	@node test/long/wine/main.mjs
+	@$(USE_OLDEST_NODE) && $(TEST_ENV) $(MAKE) run ARGS=--once \
+		&& $(MAKE) test-all ALL_STEPS='$(filter-out test-oldest-node,$(ALL_STEPS))'
 
 ## Applies each mutant of a safety property in test/long/mutants, and checks that a test fails.
 ## Duration: 15 minutes
@@ -119,12 +108,12 @@ verify-figures: venv
 verify-clients:
 	@node test/long/clients.mjs $(ARGS)
 
-## Checks that 100 seeds of the swarm produce the same digests on each supported version of Node.js and in Chromium.
+## Checks that 100 seeds of the swarm produce the same digests on this Node.js, on the oldest supported Node.js and in Chromium.
 ## Duration: 8 minutes
-## Requires: Chromium (optional); installs the other Node.js versions from npm
+## Requires: Python, Chromium (optional)
 ## ARGS: [SEEDS]
-verify-determinism:
-	@node test/long/determinism.mjs $(ARGS)
+verify-determinism: $(OLDEST_NODE)
+	@OLDEST_NODE=$(OLDEST_NODE) node test/long/determinism.mjs $(ARGS)
 
 ## Fuzzes the API ports with 20,000 connections, and checks the limits of three nodes under ten million hostile datagrams.
 ## Duration: 1 hour

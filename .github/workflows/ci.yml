@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:
-          node-version: 26 # The job also runs the runtime-dependent tests on the older versions.
+          node-version: 26
       - name: Run all checks and tests
         run: .ci/run
       - uses: actions/upload-artifact@v6

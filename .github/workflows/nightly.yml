@@ -54,12 +54,10 @@ jobs:
       - uses: ./.github/actions/setup
         with:
           node-version: 26
-      - if: ${{ matrix.check == 'wine' }}
-        run: sudo apt-get install --yes --no-install-recommends wine wine64
       # The runner image includes Firefox, geckodriver and Xvfb.
       - if: ${{ matrix.check == 'browsers' }}
         run: sudo apt-get install --yes --no-install-recommends libegl1 libgl1-mesa-dri
-      - if: ${{ matrix.check == 'kubernetes' || matrix.check == 'wine' }}
+      - if: ${{ matrix.check == 'kubernetes' }}
         uses: mamba-org/setup-micromamba@v3
       - name: Run the check
         if: ${{ !matrix.root }}

@@ -84,7 +84,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v5
         with:
-          node-version: 24 # Trusted publishing requires npm 11.5.1 or later.
+          node-version: 26
           package-manager-cache: false
       - uses: actions/download-artifact@v7
         with:

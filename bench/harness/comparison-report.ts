@@ -58,12 +58,6 @@ export function formatWholeTestTable(results: Results): string {
   return formatMarkdownTable(headings, rows);
 }
 
-/** Returns the range of the factors by which the current Node.js version delivers more messages per second than Node.js 20. */
-export function formatNodeGain(results: Results): string {
-  const row = findRow(results, 'new-cluster.rate.node-20-ratio');
-  return row === undefined ? 'an unmeasured multiple of' : `${row.min.toFixed(1)} to ${row.max.toFixed(1)} times`;
-}
-
 /** Returns the table of the new cluster, with one row per system. */
 export function formatNewClusterTable(results: Results): string {
   const rows = NEW_CLUSTER_SYSTEMS.map((system) => [

@@ -36,8 +36,6 @@ export interface Measurement {
   readonly name: string;
   readonly description: string;
   readonly repetitions: number;
-  /** The Node.js version on which the jobs run, if it is not the version that runs the benchmarks. */
-  readonly nodeVersion?: string;
   /** Set if the measurement is slow and runs only when `--only` names it. */
   readonly isOptIn?: true;
   /** Returns the reason why the selected jobs cannot run on this machine, or undefined if they can run. */

@@ -45,19 +45,19 @@ export function saveResults(results: Results): void {
 }
 
 /** Describes the hardware, the Node.js version and the date of a measurement. */
-export function describeEnvironment(nodeVersion = process.version): string {
+export function describeEnvironment(): string {
   const date = new Date().toISOString().slice(0, 10);
-  return `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${nodeVersion}, ${date}`;
+  return `${cpus()[0]?.model.trim()}, ${cpus().length} cores, Node.js ${process.version}, ${date}`;
 }
 
 export function summarize(measurement: Measurement, { rounds, invalidJobs }: Rounds): Summary {
-  const { rows, series, nodeVersion } = measurement;
+  const { rows, series } = measurement;
   const summarizeRow = (row: Row): RowSummary => ({
     ...distribution(rounds.flatMap((round) => row.value(round))),
     ...(jobsReadBy(row).some((job) => invalidJobs.has(job)) && { isInvalid: true }),
   });
   return {
-    environment: describeEnvironment(nodeVersion),
+    environment: describeEnvironment(),
     rounds: rounds.length,
     rows: Object.fromEntries(rows.map((row) => [row.id, summarizeRow(row)])),
     ...(series && { series: series(rounds) }),

@@ -3,20 +3,15 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { delimiter, dirname, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { buildSync } from 'esbuild';
-import { IMAGE_NODE_MAJOR, installNode, NODE_RELEASES } from '../../scripts/lib/node-versions.mjs';
 import type { Job, Metrics } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
 import { PROGRAM_PATH } from '../harness/program.js';
 
-/** The Node.js version of the container image, on which Peerster and the floor run. */
-export const NODE_VERSION = `v${NODE_RELEASES[IMAGE_NODE_MAJOR]}`;
 export const NATS_VERSION = 'v2.15.3';
 export const SERF_VERSION = 'v0.11.0';
-/** The oldest supported Node.js version. */
-const OLD_NODE_MAJOR = 20;
 const NATS_PATH = resolve(`.cache/go/nats-${NATS_VERSION}/nats-server`);
 const SERF_PATH = resolve(`.cache/go/serf-${SERF_VERSION}/serf`);
 const FLOOR_PATH = resolve('.cache/bench/floor.cjs');
@@ -26,7 +21,6 @@ const WHOLE_TEST_PATH = `${DRIVER_PATH}.test`;
 /** The label of each system, and the flags that select it in the Go program. */
 export const SYSTEMS = {
   peerster: { label: 'Peerster', flags: { system: 'peerster', program: PROGRAM_PATH } },
-  'node-20': { label: `Peerster on Node.js ${OLD_NODE_MAJOR}`, flags: { system: 'peerster', program: PROGRAM_PATH } },
   'small-bundles': {
     label: 'small bundles',
     flags: { system: 'peerster', program: PROGRAM_PATH, 'no-loopback': true },
@@ -58,7 +52,6 @@ export interface Driver {
 
 /** Builds the Go program and the floor, and installs the other programs. Throws or returns the reason if a step fails. */
 export function buildPrograms(jobs: readonly Job[]): string | undefined {
-  for (const major of [IMAGE_NODE_MAJOR, OLD_NODE_MAJOR]) installNode(major);
   // Like Peerster, the floor starts from a bundle that includes its packages.
   buildSync({ entryPoints: ['bench/workers/floor.ts'], outfile: FLOOR_PATH, bundle: true, platform: 'node' });
   const go = (args: readonly string[], env = {}): boolean =>
@@ -86,7 +79,6 @@ export function runWholeTests(flags: DriverFlags): Metrics[] {
   const env = {
     ...process.env,
     PEERSTER_PROGRAM: resolve(PROGRAM_PATH),
-    PATH: [dirname(installNode(IMAGE_NODE_MAJOR)), process.env.PATH].join(delimiter),
   };
   const { error, status, stdout, stderr } = spawnSync(WHOLE_TEST_PATH, formatFlags(flags), { env, encoding: 'utf8' });
   if (status !== 0) throw error ?? new Error(`the whole test of ${flags.system} failed:\n${stdout}${stderr}`);
@@ -99,8 +91,7 @@ export function runWholeTests(flags: DriverFlags): Metrics[] {
 /** Starts the Go program, calls `action` when the cluster is ready, and stops the program afterward. */
 export function withDriver<T>(flags: DriverFlags, action: (driver: Driver) => Promise<T> | T): Promise<T> {
   return withDirectory(async (directory) => {
-    const node = installNode(flags.system === 'node-20' ? OLD_NODE_MAJOR : IMAGE_NODE_MAJOR);
-    const child = spawn(DRIVER_PATH, formatFlags({ node, directory, ...flags }));
+    const child = spawn(DRIVER_PATH, formatFlags({ node: process.execPath, directory, ...flags }));
     // The servers share this pipe, so `close` waits until they no longer write to the directory.
     child.stderr.pipe(process.stderr, { end: false });
     await once(child, 'spawn');

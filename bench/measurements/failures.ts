@@ -1,7 +1,7 @@
 // Compares Peerster with NATS JetStream while servers fail. bench/comparison/faults.go runs the scenarios.
 
 import { type Measurement, metricRow, type Round, readMetric, type Series } from '../harness/measurement.js';
-import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, withDriver } from './comparison-driver.js';
+import { buildPrograms, SYSTEM_NAMES, SYSTEMS, withDriver } from './comparison-driver.js';
 
 /** Flags of the Go program, by job name. */
 const JOBS = {
@@ -62,7 +62,6 @@ export const failures: Measurement = {
   name: 'failures',
   description: 'A publisher and a watcher while some of five servers fail, beside NATS JetStream with five replicas',
   repetitions: 5,
-  nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: Object.entries(JOBS).map(([name, flags]) => ({
     name,

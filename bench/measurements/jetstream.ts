@@ -11,7 +11,6 @@ import {
   buildPrograms,
   type Driver,
   type DriverCommand,
-  NODE_VERSION,
   SYSTEM_NAMES,
   SYSTEMS,
   type System,
@@ -192,7 +191,6 @@ export const jetstream: Measurement = {
   description: 'Five server processes with Go publishers and watchers, beside NATS JetStream with five replicas',
   // The turns are the repetitions. Another round would have to warm up new processes.
   repetitions: 1,
-  nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: WORKLOADS.map((workload) => ({
     name: workload.name,

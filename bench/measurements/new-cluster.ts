@@ -2,7 +2,7 @@
 // NATS and the floor run the same workload. Every round starts new processes, so nothing is warmed up.
 
 import { type Job, type Measurement, metricRow, ratioRow } from '../harness/measurement.js';
-import { buildPrograms, NODE_VERSION, SYSTEM_NAMES, SYSTEMS, type System, withDriver } from './comparison-driver.js';
+import { buildPrograms, SYSTEM_NAMES, SYSTEMS, type System, withDriver } from './comparison-driver.js';
 
 /** Number of messages whose latency is measured. Serf gets fewer, because each of them waits for a gossip interval. */
 export const LATENCY_SAMPLES = 150;
@@ -10,7 +10,7 @@ export const SERF_LATENCY_SAMPLES = 10;
 export const CALL_COUNT = 500;
 export const BATCHED_MESSAGES = 50_000;
 
-export const NEW_CLUSTER_SYSTEMS = ['peerster', 'node-20', 'serf', 'jetstream', 'nats', 'floor'] as const;
+export const NEW_CLUSTER_SYSTEMS = ['peerster', 'serf', 'jetstream', 'nats', 'floor'] as const;
 
 export const NEW_CLUSTER_METRICS = [
   { name: 'latency', label: 'Latency until delivery everywhere', unit: 'ms' },
@@ -53,7 +53,6 @@ export const newCluster: Measurement = {
   name: 'new-cluster',
   description: 'Five newly started default nodes with single calls, beside Serf, JetStream, core NATS and the floor',
   repetitions: 5,
-  nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: [...NEW_CLUSTER_SYSTEMS.map(jobOf), ...SYSTEM_NAMES.map(batchJobOf)],
   rows: NEW_CLUSTER_METRICS.flatMap(({ name, label, unit }) =>

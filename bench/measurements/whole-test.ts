@@ -3,7 +3,7 @@
 
 import { distribution } from '../harness/distribution.js';
 import { type Measurement, type Metrics, metricRow, type Row, readMetric } from '../harness/measurement.js';
-import { buildPrograms, NODE_VERSION, runWholeTests, SYSTEMS, type System } from './comparison-driver.js';
+import { buildPrograms, runWholeTests, SYSTEMS, type System } from './comparison-driver.js';
 
 /** Number of tests after which V8 has compiled most of the fixture's server. */
 export const WARM_UP_TESTS = 8;
@@ -67,7 +67,6 @@ export const wholeTest: Measurement = {
   // Identical tests differ by a factor of two. With this many rounds, two recordings of the README's ratios agree
   // within 15%.
   repetitions: 21,
-  nodeVersion: NODE_VERSION,
   checkPrerequisites: buildPrograms,
   jobs: [
     ...['emulated', 'local'].map((engine) => ({ name: engine, run: () => runFixture(engine) })),

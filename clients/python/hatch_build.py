@@ -25,7 +25,9 @@ class ProgramHook(BuildHookInterface):
         clone = Path(self.root).resolve().parent.parent
         if not (clone / "scripts/build/program.mjs").exists():
             return
-        subprocess.run(_find_build_command(), cwd=clone, check=True)
+        # The build has printed the cause of a failure, such as an old Node.js. A traceback would bury that line.
+        if subprocess.run(_find_build_command(), cwd=clone).returncode != 0:
+            sys.exit("cannot build Peerster; see the error above")
         target = "src/peerster_program/bundle" if self.target_name == "sdist" else "peerster_program/bundle"
         for pattern in PROGRAM_FILES:
             for path in (clone / "dist").glob(pattern):

@@ -58,8 +58,8 @@ function readStep(step) {
   const path = join(directory, step);
   const read = (file, parse) => (existsSync(file) ? parse(readFileSync(file, 'utf8')) : []);
   const tests = [...read(`${path}.json`, parseVitest), ...read(`${path}.xml`, parseJunit)];
-  // These steps repeat the tests of other steps on another version of Node.js.
-  if (step.startsWith('test-node-')) for (const test of tests) test.name += ` (${name})`;
+  // This step repeats the tests of other steps on another version of Node.js.
+  if (step === 'test-oldest-node') for (const test of tests) test.name += ` (${name})`;
   const hasPassed = existsSync(`${path}.passed`);
   if (!step.startsWith('test-')) return [{ name, status: hasPassed ? 'passed' : 'failed' }];
   if (hasPassed) return tests.length > 0 ? tests : [{ name: `${name}, which ran no tests`, status: 'failed' }];

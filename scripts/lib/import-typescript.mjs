@@ -5,7 +5,7 @@ import { build } from 'esbuild';
 const imports = new Map();
 
 /**
- * Bundles a TypeScript module and imports it, because Node.js 20 cannot import TypeScript. Packages are not bundled, so
+ * Bundles a TypeScript module and imports it, because Node.js cannot run parameter properties or enums. Packages are not bundled, so
  * the module and its caller share one instance of each package.
  *
  * @param {string} path Path of the module, relative to the repository root.

@@ -30,7 +30,6 @@ const TOOLS = {
     testCommand: UNSHARE,
     packages: 'util-linux',
   },
-  wine: { name: 'Wine', testCommand: ['wine', '--version'], packages: 'wine wine64' },
 };
 
 /** @typedef {keyof typeof TOOLS} Tool */

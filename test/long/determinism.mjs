@@ -1,12 +1,11 @@
-// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeds of the swarm on each supported
-// version of Node.js, the first under CPU load, and in Chromium if it is installed, and compares the digests.
+// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeds of the swarm on the oldest
+// supported Node.js under CPU load, on this Node.js, and in Chromium if it is installed, and compares the digests.
 //
-//   node test/long/determinism.mjs [SEEDS]
+//   make verify CHECK=determinism [ARGS=SEEDS]
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { FIRST_SEED } from '../../scripts/lib/arguments.mjs';
-import { installNode, NODE_MAJORS } from '../../scripts/lib/node-versions.mjs';
 import { bundleSwarm } from '../simulation/runner/bundle.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -40,10 +39,9 @@ writeFileSync(
   `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
 );
 
-const [oldest, ...newer] = NODE_MAJORS;
 const runs = {
-  [`Node ${oldest} under load`]: withBusyCore(() => runOnNode(oldest)),
-  ...Object.fromEntries(newer.map((major) => [`Node ${major}`, runOnNode(major)])),
+  'the oldest Node.js under load': withBusyCore(() => runOnNode(process.env.OLDEST_NODE)),
+  'this Node.js': runOnNode(process.execPath),
   ...runInBrowser(),
 };
 process.exit(compare(runs) ? 0 : 1);
@@ -52,10 +50,10 @@ process.exit(compare(runs) ? 0 : 1);
  * Runs every seed on the given major version of Node.js. Returns the seed, the digest and the violated properties of each
  * run.
  */
-function runOnNode(major) {
+function runOnNode(node) {
   const since = performance.now();
-  const digests = parseRuns(captureOutput(installNode(major), [`${directory}/run.cjs`]));
-  console.log(`Node ${major}: ${digests.length} runs in ${seconds(since)}`);
+  const digests = parseRuns(captureOutput(node, [`${directory}/run.cjs`]));
+  console.log(`${node}: ${digests.length} runs in ${seconds(since)}`);
   return digests;
 }
 

@@ -7,7 +7,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { requireKnownNames } from '../../scripts/lib/arguments.mjs';
-import { NODE_MAJORS } from '../../scripts/lib/node-versions.mjs';
 import { packRelease } from '../../scripts/release/packages/all.mjs';
 import { commitWorkingTree } from '../../scripts/release/packages/git.mjs';
 import { isolateGo } from '../../scripts/release/packages/go.mjs';
@@ -81,10 +80,9 @@ function listChecks() {
   const goTest = 'go mod tidy\nif grep replace go.mod; then exit 1; fi\ngo test -vet=off';
   return [
     ...checks,
-    { name: 'npm 10 with a Git URL', script: `${withNpm(10)}\n${project.script}` },
     {
       name: 'the newest npm with a Git URL',
-      script: `PATH=$(node "$CLONE/scripts/lib/node-versions.mjs" ${NODE_MAJORS.at(-1)}):$PATH\n${withNpm('latest')}\n${project.script}`,
+      script: `${withNpm('latest')}\n${project.script}`,
     },
     {
       name: 'a global installation from a Git URL advises npm pack',

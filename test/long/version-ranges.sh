@@ -7,12 +7,12 @@
 set -eu
 cd "$(dirname "$0")/../.."
 unset PEERSTER_PROGRAM MAKEFLAGS MAKELEVEL
-PARTS='node-oldest node-newest vitest-oldest vitest-newest python-oldest python-newest gossipnode go-oldest go-newest'
+PARTS='node-newest vitest-oldest vitest-newest python-oldest python-newest go-oldest go-newest'
 PYPROJECT=clients/python/pyproject.toml
 uv=$PWD/.cache/python/bin/uv
 work=$PWD/.cache/version-ranges
 
-# Prints the version after ">=" in the entry $1 of package.json, for example 3.0.0 for ">=3".
+# Prints the version after ">=" in the entry $1 of package.json, for example 5.0.0 for ">=5".
 npm_minimum() {
   npm pkg get "$1" | sed 's/[^0-9.]//g; s/$/.0.0/' | cut -d . -f 1-3
 }
@@ -32,7 +32,6 @@ test_node() {
 }
 
 test_vitest() {
-  use_node latest # The newest Vitest may reject the oldest Node.js.
   tarball=$(npm pack --silent --pack-destination "$work")
   npm install --loglevel=error --prefix "$work/vitest" "vitest@$1" "$work/$tarball"
   "$work/vitest/node_modules/.bin/vitest" --version
@@ -49,18 +48,11 @@ create_venv() {
 # Replaces the pinned packages that have a range, using uv's resolution strategy $2.
 test_python() {
   create_venv "$1"
-  "$uv" pip install --upgrade --resolution="$2" -r $PYPROJECT --extra node --extra pandas 'pytest>=7.3.2' \
+  "$uv" pip install --upgrade --resolution="$2" -r $PYPROJECT --extra node --extra pandas 'pytest>=9' \
     "$(sed -n 's/^requires = \["\(.*\)"\]$/\1/p' $PYPROJECT)"
   "$uv" pip check
   PATH=/nonexistent "$VIRTUAL_ENV/bin/peerster" network up --once >/dev/null # Runs Node.js from the `node` extra.
   "$VIRTUAL_ENV/bin/pytest" clients/python --quiet --numprocesses=2 --dist=loadgroup -m 'not extended'
-}
-
-# Tests the Python node library on the oldest Python that a copy of it supports.
-test_gossipnode() {
-  "$uv" venv --python 3.10 "$work/venv"
-  "$uv" pip install --quiet --python "$work/venv" pytest pytest-timeout
-  PYTHONPATH=$PWD/clients/python/src "$work/venv/bin/pytest" --quiet --noconftest clients/python/tests/test_gossipnode.py
 }
 
 # Tests the Go modules with a copy of go.mod, which `go get` first changes with the arguments.
@@ -77,14 +69,12 @@ test_go() {
 run_part() {
   oldest_python=$(sed -n 's/^requires-python = ">=\(.*\)"$/\1/p' $PYPROJECT)
   case $1 in
-    node-oldest) test_node "$(npm_minimum engines.node)" ;;
     node-newest) test_node latest ;;
     vitest-oldest) test_vitest "$(npm_minimum peerDependencies.vitest)" ;;
     vitest-newest) test_vitest latest ;;
     python-oldest) test_python "$oldest_python" lowest-direct ;;
     # uv lists the newest release first, and downloads it unless it is installed.
     python-newest) test_python "$("$uv" python list cpython | sed -n 's/^cpython-\(3\.[0-9]*\)\.[0-9]*-.*/\1/p' | head -n 1)" highest ;;
-    gossipnode) test_gossipnode ;;
     go-oldest) test_go ;;
     go-newest) test_go -u go@latest ./... ;;
   esac

@@ -14,7 +14,7 @@ import type { Credentials } from './credentials.js';
 import { errorMiddleware } from './errors.js';
 import type { ExitMonitor } from './exits.js';
 
-// The client loads its deferred code only through this module. On Node.js 20, Jest fails to link concurrent imports of
+// The client loads its deferred code only through this module. Jest can fail to link concurrent imports of
 // different modules that share a dependency.
 export { readToken, withEnvironment } from './credentials.js';
 
