@@ -58,5 +58,6 @@ export function createCallContext({ headers, signal, timeout = Number.POSITIVE_I
  * Latin-1, so the bytes are first reinterpreted as UTF-8.
  */
 function toAscii(value: string): string {
-  return /^[ -~]*$/.test(value) ? value : encodeURIComponent(Buffer.from(value, 'latin1').toString());
+  if (/^[ -~]*$/.test(value)) return value;
+  return encodeURIComponent(new TextDecoder().decode(Uint8Array.from(value, (each) => each.codePointAt(0) as number)));
 }

@@ -23,7 +23,9 @@ export type InternalErrorHandler = (message: string, error: unknown) => void;
 
 /** The default `InternalErrorHandler`, which emits a process warning. */
 export function emitWarning(message: string, error: unknown): void {
-  process.emitWarning(`${message}: ${error instanceof Error ? error.stack : String(error)}`);
+  const text = `${message}: ${error instanceof Error ? error.stack : String(error)}`;
+  if (typeof process === 'object') process.emitWarning(text);
+  else console.error(text); // The playground runs the handlers in a browser.
 }
 
 /**

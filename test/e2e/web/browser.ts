@@ -133,14 +133,14 @@ class Pages {
     await context.addInitScript(findContradictions);
     if (hasTools) await context.addInitScript(openTools);
     if (process.env['PEERSTER_LATE']) await context.addInitScript(delayResponses, MAX_RESPONSE_DELAY_MS);
-    const page = await context.newPage();
-    page.on('pageerror', ({ stack, message }) => this.recordError(stack ?? message));
+    // The context reports the errors of all its tabs, frames and workers.
+    context.on('weberror', (event) => this.recordError(event.error().stack || event.error().message));
     // Content Security Policy violations are also reported as console errors.
-    page.on(
+    context.on(
       'console',
       (line) => void (line.type() === 'error' && this.recordError(`${line.text()} (${line.location().url})`)),
     );
-    return page;
+    return context.newPage();
   }
 
   /** Stops collecting errors. Call this before stopping the server, which causes connection errors in open pages. */

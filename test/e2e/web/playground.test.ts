@@ -11,6 +11,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { PROGRAM } from '../../support/build.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { test } from './browser.js';
+import { readRows, submit } from './node-page.js';
 
 const PLAYGROUND = pathToFileURL(`${ROOT}dist/playground.html`).href;
 
@@ -52,6 +53,36 @@ test('the playground runs from a file:// URL, delivers messages and transfers fi
     'poem.txt',
     'Hope is the thing with feathers',
   ]);
+});
+
+test("a node's page in the playground sends messages and shows them", async ({ page }) => {
+  await page.goto(`${PLAYGROUND}#lessons`);
+  await page.evaluate(async () => {
+    const value = 'nodes: 2\ntopology: line';
+    await peerster.networks.createNetwork({ name: 'pair', shape: { case: 'networkFile', value } });
+  });
+  await page.goto(`${PLAYGROUND}#/pair/n1`);
+  await submit(page, 'one', 'two');
+  await expect.poll(() => readRows(page)).toEqual([expect.stringMatching(/^one/), expect.stringMatching(/^two/)]);
+});
+
+test('the playground serves a watch of all nodes, whose resume tokens contain hashes', async ({ page }) => {
+  await page.goto(`${PLAYGROUND}#lessons`);
+  const text = await page.evaluate(async () => {
+    const value = 'nodes: 2\ntopology: line';
+    await peerster.networks.createNetwork({ name: 'pair', shape: { case: 'networkFile', value } });
+    const [first, all] = [
+      peerster.node({ network: 'pair', node: 'n1' }),
+      peerster.node({ network: 'pair', node: '*' }),
+    ];
+    await first.sendMessage({ text: 'old' });
+    for await (const { event } of all.watchRumors({})) {
+      if (event.case === 'batch') return event.value.messages[0]?.text;
+      if (event.case === 'subscribed') await first.sendMessage({ text: 'new' });
+    }
+    return undefined;
+  });
+  expect(text).toBe('new');
 });
 
 test('the playground accepts each template and each alternative that its comments suggest', async ({ page }) => {

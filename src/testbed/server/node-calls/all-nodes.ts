@@ -6,7 +6,6 @@
 // its own restart.
 
 import { setTimeout } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import type { CallContext } from 'nice-grpc-common';
 import { createNotices, Deduplicator } from '../../../../clients/typescript/src/deduplicator.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
@@ -153,7 +152,8 @@ class AllNodesWatch {
    * watch's filter and latest token.
    */
   makeUnreadCheck({ pageToken, filter }: api.ListMessagesRequest): (() => boolean) | undefined {
-    if (pageToken !== this.sentToken || !isDeepStrictEqual(filter, this.request.filter)) return undefined;
+    if (pageToken !== this.sentToken || JSON.stringify(filter) !== JSON.stringify(this.request.filter))
+      return undefined;
     const scanner = (this.scanner ??= createScanner(this.hosted, this.tokens, filter));
     const { batchCount } = this;
     // The stream can send a message, and advance the tokens past it, before the predicate runs again.

@@ -4,3 +4,8 @@ import { setImmediate as callSoon } from './timers.js';
 export function setImmediate(): Promise<void> {
   return new Promise(callSoon);
 }
+
+/** Browser replacement for `setTimeout` from `node:timers/promises`. */
+export function setTimeout(ms: number): Promise<void> {
+  return new Promise((resolve) => void self.setTimeout(resolve, ms));
+}
