@@ -1,6 +1,5 @@
 // Skips tests whose prerequisites are missing and records why, so that `make test` can print one line per reason.
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { checkTool, describeMissingTool, type Tool } from '../../scripts/lib/tools.mjs';
 import { listInterfaces } from '../../src/system/interfaces.js';
 import { sandboxUnavailableReason } from '../../src/testbed/supervisor/isolated-run.js';
@@ -13,7 +12,7 @@ declare module 'vitest' {
   }
 }
 
-type Prerequisite = Tool | 'linux' | 'ipv6' | 'sandbox' | 'grpcurl' | 'maven';
+type Prerequisite = Tool | 'linux' | 'ipv6' | 'sandbox' | 'grpcurl';
 
 const skipReasonCache = new Map<Prerequisite, string | undefined>();
 
@@ -45,8 +44,6 @@ function checkPrerequisite(prerequisite: Prerequisite): string | undefined {
     return addresses.some((entry) => entry?.address === '::1') ? undefined : 'The IPv6 loopback address is required.';
   }
   if (prerequisite === 'grpcurl') return findInstalledGrpcurl() === undefined ? findSkipReason('go') : undefined;
-  if (prerequisite === 'maven')
-    return existsSync('/etc/maven/m2.conf') ? undefined : "Debian's maven package is required.";
   if (prerequisite !== 'sandbox') return checkTool(prerequisite);
   if (!isAvailable('linux')) return findSkipReason('linux');
   const isInstalled = spawnSync('bwrap', ['--version']).status === 0;

@@ -1,7 +1,7 @@
 // Tests that the sandbox hides the user's files wherever a tool is installed, and that the tools still work.
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { commandInSandbox, prepareSandbox, sandboxOf } from '../../../src/testbed/supervisor/sandbox.js';
@@ -89,8 +89,16 @@ describe('the toolchains in the sandbox', requires('sandbox'), () => {
     expect(await runInSandbox(prefix, 'cc')).toBe('works\n');
   });
 
-  test("the system's Maven starts, but its settings are hidden", requires('sandbox', 'maven'), async () => {
-    expect(await runInSandbox('/usr', 'mvn --version; ls /etc/maven')).toMatch(/Apache Maven.*logging\nm2\.conf\n$/s);
+  test("the sandbox mounts the files that Debian's Maven needs to start, but not its settings", async () => {
+    const directory = join(root, 'program');
+    mkdirSync(directory);
+    await prepareSandbox(directory);
+    const command = commandInSandbox(['mvn'], directory, sandboxOf(directory), {}).join(' ');
+    const mounted = [...command.matchAll(/--ro-bind-try (\/etc(?:\/maven\S*)?) /g)].map(([, path]) => path);
+    expect(mounted).toEqual(['/etc/maven/m2.conf', '/etc/maven/logging']);
+    // Only a machine with Debian's package can show that these files are enough.
+    const expected = existsSync('/etc/maven/m2.conf') ? /Apache Maven.*logging\nm2\.conf\n$/s : /^$/;
+    expect(await runInSandbox('/usr', 'test ! -d /etc/maven || { mvn --version; ls /etc/maven; }')).toMatch(expected);
   });
 
   test("a toolchain's link to ~/.local/share does not reveal that directory", async () => {
