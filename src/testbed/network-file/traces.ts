@@ -3,7 +3,6 @@
 import { quoteInput } from '../../text/format.js';
 import { DURATION_UNITS } from '../../text/units.js';
 import type { AddNote } from '../scenario/checks/problem.js';
-import type { Waypoint } from '../scenario/mobility/geometry.js';
 import type { MovementPath } from '../scenario/mobility/plan-mobility.js';
 import type { TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import {
@@ -215,21 +214,20 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
 export function parsePositionTrace(text: string, addNote?: AddNote, clock?: TraceTimeOrigin): MovementPath[] {
-  const paths = new Map<string, Waypoint[]>();
+  const paths = new Map<string, number[]>();
   for (const row of parseTraceRows(text, ['node', 'x', 'y'], addNote, clock)) {
     const [, node = ''] = row.fields;
     if (row.fields.length !== 4 || node === '')
       throw rowError(row, 'must have a time, a node, x and y, for example "1000 n1 20 5"');
-    const waypoint = { at: row.at, x: parseNumberField(row, 2, 'x'), y: parseNumberField(row, 3, 'y') };
     const waypoints = paths.get(node) ?? [];
-    const last = waypoints.at(-1)?.at ?? -1;
-    if (waypoint.at <= last)
+    const last = waypoints.at(-3) ?? -1;
+    if (row.at <= last)
       throw lineError(
         row.line,
-        `${node} has a position at ${waypoint.at} ms after a position at ${last} ms; sort the lines of each node by time`,
+        `${node} has a position at ${row.at} ms after a position at ${last} ms; sort the lines of each node by time`,
       );
     paths.set(node, waypoints);
-    waypoints.push(waypoint);
+    waypoints.push(row.at, parseNumberField(row, 2, 'x'), parseNumberField(row, 3, 'y'));
   }
   const all = [...paths].map(([node, waypoints]) => ({ node, waypoints }));
   notePartialPaths(all, addNote);
@@ -240,8 +238,8 @@ export function parsePositionTrace(text: string, addNote?: AddNote, clock?: Trac
 function notePartialPaths(paths: readonly MovementPath[], addNote?: AddNote): void {
   const spans = paths.map(({ node, waypoints }) => ({
     node,
-    from: waypoints[0]?.at ?? 0,
-    to: waypoints.at(-1)?.at ?? 0,
+    from: waypoints[0] ?? 0,
+    to: waypoints.at(-3) ?? 0,
   }));
   const end = spans.reduce((latest, { to }) => Math.max(latest, to), 0);
   const partial = spans.filter(({ from, to }) => from > 0 || to < end);

@@ -72,8 +72,8 @@ export class Radio {
     const start = previous ?? { x, y };
     const travelMs = this.measureTravel(node, start, { x, y }, speed);
     const arrival = roundToMicroseconds(now + travelMs);
-    const end = { x, y, at: arrival };
-    this.setPath(node, new PathPosition(travelMs === 0 ? [end] : [{ ...start, at: now }, end]));
+    const end = [arrival, x, y];
+    this.setPath(node, new PathPosition(travelMs === 0 ? end : [now, start.x, start.y, ...end]));
     this.hosted.eventLog.recordMove(now, node, { start: previous, end: { x, y }, duration: toDuration(travelMs) });
     this.endJourney(node);
     if (travelMs > 0) {

@@ -170,10 +170,12 @@ function latencyMatrix(dialect: Dialect, random: Random): Sample {
 }
 
 function positionTrace(dialect: Dialect): Sample {
-  const paths = dialect.names.map((node, at) => ({ node, waypoints: [{ at: 1_500 * at, x: at - 0.5, y: 7 }] }));
-  const rows = paths.flatMap(({ node, waypoints }) =>
-    waypoints.map(({ at, x, y }) => [dialect.hasHeader ? at / 1_000 : at, node, x, y]),
-  );
+  const paths = dialect.names.map((node, at) => ({ node, waypoints: [1_500 * at, at - 0.5, 7] }));
+  const rows = paths.map(({ node, waypoints: [at = 0, ...place] }) => [
+    dialect.hasHeader ? at / 1_000 : at,
+    node,
+    ...place,
+  ]);
   return {
     text: writeColumns(['time_s', 'node', 'x', 'y'], rows, dialect),
     parse: parsePositionTrace,

@@ -303,7 +303,7 @@ overrides:
       entries: [{ at: 5 }, { at: 9 }],
     });
     expect(mobility?.movements).toMatchObject([
-      { kind: 'scripted', paths: [{ node: 'bob', waypoints: [{ at: 0 }, { at: 10, x: 5, y: 5 }] }] },
+      { kind: 'scripted', paths: [{ node: 'bob', waypoints: [0, 0, 0, 10, 5, 5] }] },
     ]);
   });
 

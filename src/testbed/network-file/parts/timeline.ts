@@ -28,7 +28,6 @@ import {
   type FieldDefinitions,
   type KindDefinition,
 } from '../../scenario/kinds.js';
-import type { Waypoint } from '../../scenario/mobility/geometry.js';
 import {
   MOBILITY_FIELDS,
   type Mobility,
@@ -415,20 +414,17 @@ const coordinate = scalar('a number', { type: 'number' }, (value) =>
   typeof value === 'number' && Number.isFinite(value) ? value : undefined,
 );
 
-const waypoint = transform(
-  tuple<[number, number, number]>(
-    'a time and a position, for example [5 s, 100, 20]',
-    duration,
-    coordinate,
-    coordinate,
-  ),
-  ([at, x, y]): Waypoint => ({ at, x, y }),
+const waypoint = tuple<[number, number, number]>(
+  'a time and a position, for example [5 s, 100, 20]',
+  duration,
+  coordinate,
+  coordinate,
 );
 
 const path = record('a path', {
   node: { shape: nodeName, description: 'Node that follows the path.', required: true },
   waypoints: {
-    shape: listOf(waypoint),
+    shape: transform(listOf(waypoint), (waypoints) => waypoints.flat()),
     description: 'Waypoints, each written as [time, x, y]. The node moves in a straight line between waypoints.',
     required: true,
   },
@@ -475,7 +471,9 @@ function writeMovement(given: Movement): object {
   if (given.kind === 'randomWaypoint') return { randomWaypoint: writeFields(RANDOM_WAYPOINT_FIELDS, given) };
   const paths = given.paths.map(({ node, waypoints }) => ({
     node,
-    waypoints: waypoints.map(({ at, x, y }) => [writeDuration(at), x, y]),
+    waypoints: waypoints.flatMap((at, offset) =>
+      offset % 3 === 0 ? [[writeDuration(at), ...waypoints.slice(offset + 1, offset + 3)]] : [],
+    ),
   }));
   return { paths };
 }

@@ -519,7 +519,7 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
   const { movements, until } = mobility;
   const paths = movements.flatMap((each) => (each.kind === 'scripted' ? each.paths : []));
   const places = paths.flatMap(({ waypoints }) =>
-    waypoints.map(({ at }, index) => ({ at, since: waypoints[index - 1]?.at ?? at })),
+    waypoints.flatMap((at, offset) => (offset % 3 === 0 ? [{ at, since: waypoints[offset - 3] ?? at }] : [])),
   );
   const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
   yield* noteLateEvents('waypoints', lines, until, 'movement');

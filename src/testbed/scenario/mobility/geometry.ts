@@ -7,9 +7,19 @@ export interface Point {
   readonly y: number;
 }
 
-/** The position of a node at a given time, in milliseconds. */
-export interface Waypoint extends Point {
-  readonly at: number;
+/**
+ * The path of a node: the time in milliseconds, x and y of each waypoint, in time order. The list is flat because a trace
+ * has millions of waypoints.
+ *
+ * The node moves between waypoints in a straight line at constant speed, and stands still before the first and after the
+ * last waypoint. Two waypoints with the same time are a jump. If the coordinates of a waypoint are NaN, the node is absent
+ * between the previous and the next waypoint.
+ */
+export type Waypoints = readonly number[];
+
+/** Returns the time of the last waypoint, or 0 if the path is empty. */
+export function endTimeOf(waypoints: Waypoints): number {
+  return waypoints[waypoints.length - 3] ?? 0;
 }
 
 export function distance(a: Point, b: Point): number {
@@ -21,40 +31,49 @@ export function isWithin(a: Point, b: Point, range: number): boolean {
 }
 
 function squaredDistance(a: Point, b: Point): number {
-  const [x, y] = [b.x - a.x, b.y - a.y];
+  const x = b.x - a.x;
+  const y = b.y - a.y;
   return x * x + y * y;
 }
 
 /** Interpolates the position of a node along its path as time advances. */
 export class PathPosition {
-  x = 0;
-  y = 0;
-  /** Index of the next waypoint on the path. */
+  x = Number.NaN;
+  y = Number.NaN;
+  /** Offset of the next waypoint in `waypoints`. */
   private next = 0;
 
-  constructor(private readonly waypoints: readonly Waypoint[]) {}
+  constructor(readonly waypoints: Waypoints) {}
+
+  /** Whether the node has a position. An absent node is not within range of any node. */
+  get isPresent(): boolean {
+    return !Number.isNaN(this.x);
+  }
 
   advanceTo(time: number): void {
     const { waypoints } = this;
-    while (this.next < waypoints.length && (waypoints[this.next] as Waypoint).at <= time) this.next++;
-    const ahead = waypoints[Math.min(this.next, waypoints.length - 1)] as Waypoint;
-    const behind = waypoints[Math.max(0, this.next - 1)] as Waypoint;
-    const progress = ahead === behind ? 0 : (time - behind.at) / (ahead.at - behind.at);
-    this.x = behind.x + (ahead.x - behind.x) * progress;
-    this.y = behind.y + (ahead.y - behind.y) * progress;
+    while (this.next < waypoints.length && (waypoints[this.next] as number) <= time) this.next += 3;
+    const behind = Math.max(0, this.next - 3);
+    const since = waypoints[behind] as number;
+    this.x = waypoints[behind + 1] as number;
+    this.y = waypoints[behind + 2] as number;
+    if (time <= since || this.next === waypoints.length) return;
+    const progress = (time - since) / ((waypoints[behind + 3] as number) - since);
+    this.x += ((waypoints[behind + 4] as number) - this.x) * progress;
+    this.y += ((waypoints[behind + 5] as number) - this.y) * progress;
   }
 }
 
 /** Sorts nodes into square cells as wide as the radio range, so that finding neighbors does not scan all nodes. */
 export class RangeGrid {
-  private readonly cells = new Map<string, Set<number>>();
-  private readonly cellByNode = new Map<number, string>();
+  private readonly cells = new Map<number, Set<number>>();
+  private readonly cellByNode = new Map<number, number>();
 
   constructor(private readonly range: number) {}
 
-  /** Adds a node, or updates its position. */
-  set(node: number, position: Point): void {
-    const cell = this.cellOf(position);
+  /** Adds a node, or updates its position. Removes the node if the position is undefined. */
+  set(node: number, position: Point | undefined): void {
+    const cell = position && this.cellOf(position);
     const previous = this.cellByNode.get(node);
     if (cell === previous) return;
     if (previous !== undefined) {
@@ -62,6 +81,7 @@ export class RangeGrid {
       others.delete(node);
       if (others.size === 0) this.cells.delete(previous);
     }
+    if (cell === undefined) return void this.cellByNode.delete(node);
     this.cellByNode.set(node, cell);
     this.cells.set(cell, (this.cells.get(cell) ?? new Set<number>()).add(node));
   }
@@ -75,7 +95,9 @@ export class RangeGrid {
     return nodes;
   }
 
-  private cellOf({ x, y }: Point, columnOffset = 0, rowOffset = 0): string {
-    return `${Math.floor(x / this.range) + columnOffset} ${Math.floor(y / this.range) + rowOffset}`;
+  /** Returns a small integer, which is a fast key. Cells that are 2^15 columns or rows apart share a key. */
+  private cellOf({ x, y }: Point, columnOffset = 0, rowOffset = 0): number {
+    const column = ((Math.floor(x / this.range) | 0) + columnOffset) & 0x7fff;
+    return (column << 15) | (((Math.floor(y / this.range) | 0) + rowOffset) & 0x7fff);
   }
 }

@@ -12,7 +12,8 @@ import type { DefinedFieldValues, FieldDefinitions } from '../kinds.js';
 import { matchesPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
-import { distance, isWithin, PathPosition, RangeGrid, type Waypoint } from './geometry.js';
+import { distance, endTimeOf, type Point, type Waypoints } from './geometry.js';
+import { RangeTracker } from './range-tracker.js';
 
 interface MobilityPlan {
   /** The paths of all moving nodes. */
@@ -48,7 +49,7 @@ function* planPaths(
   for (const movement of mobility.movements) {
     for (const path of pathsOf(movement, names, mobility.until, random)) {
       paths.push(path);
-      waypoints += path.waypoints.length;
+      waypoints += path.waypoints.length / 3;
       if (waypoints > INPUT_LIMITS.waypoints.max) throw tooManyWaypointsError();
       yield { unit: 'commands', count: 0 };
     }
@@ -61,16 +62,19 @@ function* planLinks(
   { until, step, range }: Mobility,
   paths: readonly MovementPath[],
 ): Incremental<Pick<MobilityPlan, 'links' | 'entries'>> {
-  const positions = paths.map((path) => new PathPosition(path.waypoints));
+  const tracker = new RangeTracker(
+    paths.map(({ waypoints }) => waypoints),
+    range,
+  );
   const entries: TimelineEntry[] = [];
-  let contacts: readonly number[] = [];
-  let links: readonly (readonly [string, string])[] = [];
-  for (let at = 0; at <= until; at += step) {
-    for (const position of positions) position.advanceTo(at);
-    const previous = contacts;
-    contacts = findContacts(positions, range);
-    if (at === 0) links = contacts.map((pair) => namesOf(pair, paths));
-    else for (const entry of linkChanges(previous, contacts, paths, at)) entries.push(entry);
+  const links: (readonly [string, string])[] = [];
+  const end = Math.min(until, lastStepOf(paths, step));
+  for (let at = 0; at <= end; at += step) {
+    for (const { a, b, isLinked } of tracker.advanceTo(at)) {
+      const ends = [(paths[a.index] as MovementPath).node, (paths[b.index] as MovementPath).node] as const;
+      if (at === 0) links.push(ends);
+      else entries.push({ at, action: { do: isLinked ? 'link' : 'unlink', ends } });
+    }
     if (entries.length > INPUT_LIMITS.mobilityChanges.max)
       throw invalidRequest(
         `mobility generates more than ${INPUT_LIMITS.mobilityChanges.max} link changes; increase "step" or reduce the duration`,
@@ -80,32 +84,9 @@ function* planLinks(
   return { links, entries };
 }
 
-/**
- * Yields `link` and `unlink` entries for the difference between two lists of pair keys. Both lists must be sorted in
- * ascending order.
- */
-function* linkChanges(
-  previous: readonly number[],
-  current: readonly number[],
-  paths: readonly MovementPath[],
-  at: number,
-): Iterable<TimelineEntry> {
-  for (let oldIndex = 0, newIndex = 0; oldIndex < previous.length || newIndex < current.length;) {
-    const lost = previous[oldIndex] ?? Number.POSITIVE_INFINITY;
-    const gained = current[newIndex] ?? Number.POSITIVE_INFINITY;
-    if (lost <= gained) oldIndex++;
-    if (gained <= lost) newIndex++;
-    if (lost === gained) continue;
-    const [a, b] = namesOf(Math.min(lost, gained), paths);
-    yield { at, action: { do: lost < gained ? 'unlink' : 'link', ends: [a, b] } };
-  }
-}
-
-function namesOf(pair: number, paths: readonly MovementPath[]): [string, string] {
-  return [
-    (paths[Math.floor(pair / paths.length)] as MovementPath).node,
-    (paths[pair % paths.length] as MovementPath).node,
-  ];
+/** Returns the time of the first step at which every node has reached its last waypoint. */
+function lastStepOf(paths: readonly MovementPath[], step: number): number {
+  return step * Math.ceil(paths.reduce((last, { waypoints }) => Math.max(last, endTimeOf(waypoints)), 0) / step);
 }
 
 function* pathsOf(movement: Movement, names: readonly string[], until: number, random: Random): Iterable<MovementPath> {
@@ -141,37 +122,19 @@ function tooManyWaypointsError(node?: string): Error {
  */
 function planRandomWaypoint(movement: RandomWaypoint, node: string, until: number, random: Random): MovementPath {
   const { width, height, speed, pause } = movement;
-  const place = (at: number): Waypoint => ({ at, x: width * random.fraction(), y: height * random.fraction() });
-  let here = place(0);
-  const waypoints = [here];
-  while (here.at < until) {
-    if (waypoints.length > INPUT_LIMITS.nodeWaypoints.max) throw tooManyWaypointsError(node);
-    if (pause > 0) waypoints.push((here = { ...here, at: here.at + pause }));
-    const there = place(0);
+  const place = (): Point => ({ x: width * random.fraction(), y: height * random.fraction() });
+  let here = place();
+  const waypoints = [0, here.x, here.y];
+  for (let at = 0; at < until;) {
+    if (waypoints.length / 3 > INPUT_LIMITS.nodeWaypoints.max) throw tooManyWaypointsError(node);
+    if (pause > 0) waypoints.push((at += pause), here.x, here.y);
+    const there = place();
     const perSecond = speed.min + (speed.max - speed.min) * random.fraction();
-    const duration = Math.max(1, Math.ceil((1_000 * distance(here, there)) / perSecond));
-    waypoints.push((here = { ...there, at: here.at + duration }));
+    at += Math.max(1, Math.ceil((1_000 * distance(here, there)) / perSecond));
+    here = there;
+    waypoints.push(at, here.x, here.y);
   }
   return { node, waypoints };
-}
-
-/**
- * Returns the pairs of nodes that are within range of each other, in ascending order. A pair a < b is encoded as a ×
- * (number of nodes) + b.
- */
-function findContacts(positions: readonly PathPosition[], range: number): number[] {
-  const grid = new RangeGrid(range);
-  const found: number[] = [];
-  for (const [b, position] of positions.entries()) {
-    for (const a of grid.around(position))
-      if (isWithin(positions[a] as PathPosition, position, range)) found.push(a * positions.length + b);
-    if (found.length > INPUT_LIMITS.mobilityContacts.max)
-      throw invalidRequest(
-        `mobility links more than ${INPUT_LIMITS.mobilityContacts.max} pairs of nodes at once; reduce "range"`,
-      );
-    grid.set(b, position);
-  }
-  return found.toSorted((one, other) => one - other);
 }
 
 /** Throws INVALID_SETTING if the radio range is not positive or the time step is less than 1 ms. */
@@ -185,7 +148,11 @@ function checkSteps({ range, step }: Mobility): void {
  * expensive to sample.
  */
 function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], names: readonly string[]): void {
-  if (paths.length * (until / step) > INPUT_LIMITS.mobilityPositions.max)
+  const movingMs = paths.reduce(
+    (sum, { waypoints }) => sum + Math.max(0, Math.min(until, endTimeOf(waypoints)) - (waypoints[0] ?? 0)),
+    0,
+  );
+  if (Math.max(movingMs, Math.min(until, lastStepOf(paths, step))) / step > INPUT_LIMITS.mobilityPositions.max)
     throw invalidRequest(
       `too many positions to compute for ${paths.length} nodes in steps of ${step} ms; increase "step"`,
     );
@@ -200,10 +167,11 @@ function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], n
   }
 }
 
-function checkWaypoints(node: string, waypoints: readonly Waypoint[]): void {
+function checkWaypoints(node: string, waypoints: Waypoints): void {
   if (waypoints.length === 0) throw invalidRequest(`the path of ${node} is empty; add at least one waypoint`);
   let previous = -1;
-  for (const { at } of waypoints) {
+  for (let offset = 0; offset < waypoints.length; offset += 3) {
+    const at = waypoints[offset] as number;
     if (at <= previous)
       throw invalidRequest(
         `${node} has a waypoint at ${at} ms after a waypoint at ${previous} ms; waypoint times must be strictly increasing`,
@@ -212,14 +180,9 @@ function checkWaypoints(node: string, waypoints: readonly Waypoint[]): void {
   }
 }
 
-/**
- * The path of a node, which moves between waypoints in a straight line at constant speed. The node is stationary before
- * the first waypoint and after the last waypoint.
- */
 export interface MovementPath {
   readonly node: string;
-  /** One or more waypoints, in time order. */
-  readonly waypoints: readonly Waypoint[];
+  readonly waypoints: Waypoints;
 }
 
 /**

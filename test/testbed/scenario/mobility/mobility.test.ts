@@ -91,6 +91,26 @@ describe('planMobility', () => {
     expect(entries.length).toBeGreaterThan(100);
   });
 
+  test.each([1, 2, 3])('the links follow nodes that start late, stop, jump and disappear (seed %i)', (seed) => {
+    const random = new Random(seed);
+    const paths = NAMES.map((node) => {
+      let at = random.below(2) * random.below(20_000);
+      const waypoints = Array.from({ length: 1 + random.below(8) }, () => {
+        at += 1 + random.below(3) * random.below(4_000);
+        return random.below(6) === 0 ? [at, Number.NaN, Number.NaN] : [at, random.below(600) - 300, random.below(300)];
+      });
+      return { node, waypoints: waypoints.flat() };
+    });
+    const { links, entries } = move({ movements: [{ kind: 'scripted', paths }] });
+    const linked = new Set(links.map((pair) => pair.join('-')));
+    const changes = Map.groupBy(entries, ({ at }) => at);
+    for (let at = 0; at <= 60_000; at += 100) {
+      for (const { action } of changes.get(at) ?? [])
+        if ('ends' in action) linked[action.do === 'link' ? 'add' : 'delete'](action.ends.join('-'));
+      expect([...linked].toSorted(), `at ${at} ms`).toEqual(inRange(paths, at, 100).toSorted());
+    }
+  });
+
   test('planMobility is deterministic for a seed, differs between seeds, and produces a valid timeline', {
     tags: ['slow'],
   }, () => {
@@ -112,7 +132,13 @@ describe('planMobility', () => {
   });
 
   test('nodes in the random waypoint model stay in their area, respect the speed range and pause at each waypoint', () => {
-    for (const { waypoints } of move({}).paths) {
+    for (const path of move({}).paths) {
+      const waypoints = [...path.waypoints.keys()]
+        .filter((offset) => offset % 3 === 0)
+        .map((offset) => {
+          const [at = 0, x = 0, y = 0] = path.waypoints.slice(offset, offset + 3);
+          return { at, x, y };
+        });
       waypoints.slice(1).forEach((to, at) => {
         const from = waypoints[at] as typeof to;
         const speed = (1_000 * Math.hypot(to.x - from.x, to.y - from.y)) / (to.at - from.at);
@@ -148,7 +174,7 @@ describe('planMobility', () => {
 
   test('parsePositionTrace prefers the column "x" to a column whose name starts with it', () => {
     const [path] = parsePositionTrace('time,node,x_speed,y_speed,x,y\n0,a,8,9,1,2');
-    expect(path?.waypoints).toEqual([{ at: 0, x: 1, y: 2 }]);
+    expect(path?.waypoints).toEqual([0, 1, 2]);
   });
 
   test.each([
