@@ -108,7 +108,8 @@ async function sign(
   const certificate = await x509.X509CertificateGenerator.create({
     ...content,
     serialNumber,
-    signingKey,
+    // The browser's type, which the pages' type check uses here, lacks the newest key usages.
+    signingKey: signingKey as x509.X509CertificateCreateParams['signingKey'],
     signingAlgorithm: algorithm,
   });
   return `${certificate.toString('pem')}\n`;

@@ -94,8 +94,10 @@ function pair(event: NodeEvent, parsed?: ParsedLine): readonly [NodeEvent, Parse
 }
 
 describe('parseLine', () => {
-  test('parseLine parses the lines that LineFormatter prints for any sequence of events', { tags: ['slow'] }, () => {
-    assert(
+  test('parseLine parses the lines that LineFormatter prints for any sequence of events', {
+    tags: ['slow'],
+  }, async () => {
+    await assert(
       property(array(pairs, { minLength: 1, maxLength: 6 }), array(peer, { maxLength: 3 }), (some, peers) => {
         const lines = new LineFormatter(() => peers);
         const parsed = readAll(some.map(([event]) => lines.format(event)).join(''));
