@@ -35,7 +35,7 @@ jobs:
           fail() { echo "::error::$1"; exit 1; }
           version=$(jq --raw-output .version package.json)
           [ "$GITHUB_REF_NAME" = "v$version" ] || fail "the tag is $GITHUB_REF_NAME, but package.json has version $version"
-          grep --quiet --fixed-strings "## [$version] - " CHANGELOG.md || fail "CHANGELOG.md has no dated section for $version"
+          grep --quiet --fixed-strings "## [$version]" CHANGELOG.md || fail "CHANGELOG.md has no section for $version"
           [[ "$IMAGE" =~ ^[a-z0-9.:-]+(/[a-z0-9._-]+){2,}$ ]] ||
             fail "set the repository variable CONTAINER_IMAGE to REGISTRY/OWNER/NAME, in lowercase and without a tag"
           for module in clients/go clients/go/gossipnode; do

@@ -132,7 +132,7 @@ export async function settingsReference() {
 
 Settings are the protocol parameters that you can change, with \`peerster node --set=NAME=VALUE\` or under \`settings\` in a
 network file. The GetNode RPC returns the values that a node uses. The names of settings are
-[experimental](../../CHANGELOG.md#experimental-features).
+[experimental](compatibility.md#experimental-features).
 
 | Type | Values |
 | --- | --- |

@@ -14,7 +14,7 @@ const other = findOtherProgram(process.argv.slice(2));
 
 /** @param {string[]} args */
 function findOtherProgram([release, ...rest]) {
-  release ??= readFileSync(new URL('../../../scripts/release/last-release', import.meta.url), 'utf8').trim();
+  release ??= readFileSync(new URL('../../../scripts/release/last-release', import.meta.url), 'utf8').split(' ')[0];
   try {
     if (rest.length > 0) throw new Error('too many arguments');
     return resolve(statSync(release, { throwIfNoEntry: false })?.isFile() ? release : buildCommit(release));
