@@ -2661,6 +2661,9 @@ type Node struct {
 	UiAddress string `protobuf:"bytes,4,opt,name=ui_address,json=uiAddress,proto3" json:"ui_address,omitempty"`
 	// The version of Peerster that the node is running.
 	Version string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	// The Git commit from which the node was built, with the suffix `-dirty` if there were uncommitted changes. Empty if
+	// the commit is unknown.
+	Commit string `protobuf:"bytes,30,opt,name=commit,proto3" json:"commit,omitempty"`
 	// The node's dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy. Empty if an
 	// embedding application supplied an unnamed strategy.
 	Strategy string `protobuf:"bytes,6,opt,name=strategy,proto3" json:"strategy,omitempty"`
@@ -2769,6 +2772,13 @@ func (x *Node) GetUiAddress() string {
 func (x *Node) GetVersion() string {
 	if x != nil {
 		return x.Version
+	}
+	return ""
+}
+
+func (x *Node) GetCommit() string {
+	if x != nil {
+		return x.Commit
 	}
 	return ""
 }
@@ -7338,14 +7348,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0eGetNodeRequest\"N\n" +
 	"\x0fGetNodeResponse\x12%\n" +
 	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xb2\a\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xca\a\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
 	"\x0egossip_address\x18\x03 \x01(\tR\rgossipAddress\x12\x1d\n" +
 	"\n" +
 	"ui_address\x18\x04 \x01(\tR\tuiAddress\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1a\n" +
+	"\aversion\x18\x05 \x01(\tR\aversion\x12\x16\n" +
+	"\x06commit\x18\x1e \x01(\tR\x06commit\x12\x1a\n" +
 	"\bstrategy\x18\x06 \x01(\tR\bstrategy\x120\n" +
 	"\bsettings\x18\a \x03(\v2\x14.peerster.v1.SettingR\bsettings\x129\n" +
 	"\n" +

@@ -21,6 +21,7 @@ import {
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
 import { listVersionVector } from '../../node/control/version-vector.js';
 import { splitOrigin } from '../../text/origin.js';
+import { COMMIT } from '../../version.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import { stringToEnum } from '../messages/enums.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
@@ -32,6 +33,7 @@ export function describeNode(control: NodeControl, version: string): Node {
   return {
     ...getNodeIdentity(control),
     version,
+    commit: COMMIT ?? '',
     cluster: toModeOptions(mode).cluster ?? '',
     course: mode.kind === 'course',
     strategy: strategyName,

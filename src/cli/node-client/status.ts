@@ -181,6 +181,7 @@ function formatSummary(status: NodeStatus): string {
     info.cluster === '' ? ['Mode', info.course ? 'course' : 'default'] : ['Cluster', info.cluster],
     ...describeCluster(info),
     ['Version', info.version],
+    ['Commit', info.commit],
     ['Gossip address', info.gossipAddress],
     ['API address', info.uiAddress],
     ['Strategy', info.strategy || 'custom'],

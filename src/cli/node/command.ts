@@ -28,7 +28,7 @@ import type { AttachableNode } from '../../testbed/engines/attached/node/attacha
 import type { AttachableServer } from '../../testbed/engines/attached/node/attachment-service.js';
 import { parseStrategyReference } from '../../testbed/scenario/strategy-reference.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
-import { VERSION } from '../../version.js';
+import { COMMIT, VERSION } from '../../version.js';
 import { ExitError, type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logProcessErrorsAsJson } from '../output/process-errors.js';
@@ -303,6 +303,8 @@ class NodeRunner {
         mode: course ? 'course' : 'default',
         strategy,
         ...(cluster !== undefined && { cluster }),
+        version: VERSION,
+        ...(COMMIT !== undefined && { commit: COMMIT }),
       };
       // People open the UIPort in a browser, and get no response unless it is also the GUIPort.
       const needsHint = guiPort === undefined && format !== 'json' && !course;

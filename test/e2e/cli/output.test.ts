@@ -1,8 +1,11 @@
 // Tests the output formats and log levels of `peerster node` and `peerster network serve`.
 
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
+import manifest from '../../../package.json' with { type: 'json' };
+import { PROGRAM } from '../../support/build.js';
 import { readExposition } from '../../support/exposition.js';
 import { runCommand } from '../../support/run-command.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -124,8 +127,8 @@ describe('the startup log line', () => {
     async (flags) => {
       const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
       const { gossipAddress, uiAddress, webUrl } = node.info;
-      expect(node.stderr.replace(/^\S+Z /, '')).toBe(
-        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} mode=default strategy=tree)\n`,
+      expect(node.stderr.replace(/^\S+Z /, '').replace(/ commit=\S+\)/, ')')).toBe(
+        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} mode=default strategy=tree version=${manifest.version})\n`,
       );
       expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
     },
@@ -134,8 +137,13 @@ describe('the startup log line', () => {
   test('the startup log line is a JSON object with -log-format=json', async () => {
     const node = await programs.localNode('-name=alice', '-log-format=json', '--course');
     const { gossipAddress, uiAddress } = node.info;
-    expect(JSON.parse(node.stderr)).toEqual({
+    const { commit, ...fields } = JSON.parse(node.stderr);
+    // A build outside a Git clone has no commit.
+    const printed = execFileSync(process.execPath, [PROGRAM, '--version'], { encoding: 'utf8' });
+    expect(commit).toBe(/commit (.*)\)/.exec(printed)?.[1]);
+    expect(fields).toEqual({
       ...COMMON,
+      version: manifest.version,
       level: 'info',
       node: 'alice',
       message: 'node started',

@@ -368,6 +368,7 @@ class NodeInfo:
         cluster: Name of the node's cluster. Empty if the node belongs to no cluster.
         course: True if the node is in the course mode.
         version: Version of Peerster.
+        commit: Git commit from which the node was built. Empty if it is unknown.
         strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the path of a custom strategy.
         settings: Protocol settings by name (docs/reference/settings.md). A duration is a ``timedelta``.
         start_time: Time at which the node started.
@@ -392,6 +393,7 @@ class NodeInfo:
     cluster: str
     course: bool
     version: str
+    commit: str
     strategy: str
     settings: dict[str, float | timedelta]
     start_time: datetime | None

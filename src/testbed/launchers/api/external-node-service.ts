@@ -105,6 +105,7 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
   return {
     ...getNodeIdentity(control),
     version: '',
+    commit: '',
     cluster: '',
     course: true,
     stalls: [],

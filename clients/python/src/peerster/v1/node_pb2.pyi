@@ -1541,6 +1541,7 @@ class Node(_message.Message):
     GOSSIP_ADDRESS_FIELD_NUMBER: _builtins.int
     UI_ADDRESS_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    COMMIT_FIELD_NUMBER: _builtins.int
     STRATEGY_FIELD_NUMBER: _builtins.int
     SETTINGS_FIELD_NUMBER: _builtins.int
     START_TIME_FIELD_NUMBER: _builtins.int
@@ -1570,6 +1571,10 @@ class Node(_message.Message):
     """The TCP address (`ip:port`) on which the node serves this API."""
     version: _builtins.str
     """The version of Peerster that the node is running."""
+    commit: _builtins.str
+    """The Git commit from which the node was built, with the suffix `-dirty` if there were uncommitted changes. Empty if
+    the commit is unknown.
+    """
     strategy: _builtins.str
     """The node's dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy. Empty if an
     embedding application supplied an unnamed strategy.
@@ -1645,6 +1650,7 @@ class Node(_message.Message):
         gossip_address: _builtins.str = ...,
         ui_address: _builtins.str = ...,
         version: _builtins.str = ...,
+        commit: _builtins.str = ...,
         strategy: _builtins.str = ...,
         settings: _abc.Iterable[Global___Setting] | None = ...,
         start_time: _timestamp_pb2.Timestamp | None = ...,
@@ -1665,7 +1671,7 @@ class Node(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["counters", b"counters", "current_time", b"current_time", "membership", b"membership", "start_time", b"start_time", "storage", b"storage", "unconfirmed_private_messages", b"unconfirmed_private_messages"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "unconfirmed_private_messages", b"unconfirmed_private_messages", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backlog_count", b"backlog_count", "backlog_full", b"backlog_full", "cluster", b"cluster", "commit", b"commit", "counters", b"counters", "course", b"course", "current_time", b"current_time", "encrypted", b"encrypted", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "membership", b"membership", "name", b"name", "newest_offset", b"newest_offset", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "stalls", b"stalls", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "unconfirmed_private_messages", b"unconfirmed_private_messages", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
