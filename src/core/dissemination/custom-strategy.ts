@@ -38,6 +38,8 @@ class CustomStrategy implements Dissemination {
   /** `start` sets this field and the next one, because a custom strategy may send packets while it is created. */
   private node: StrategyContextView | undefined;
   private strategy: Strategy = {};
+  /** The new peers for which `onPeerAdded` has not been called yet. Created with the first of them. */
+  private addedPeers: Set<Peer> | undefined;
 
   constructor(
     private readonly parts: NodeComponents,
@@ -58,12 +60,12 @@ class CustomStrategy implements Dissemination {
   }
 
   onPublished(batch: RumorBatch): void {
-    for (const rumor of batch) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
+    for (const rumor of batch) this.notify(() => this.strategy.onRumor?.(toStrategyRumor(rumor), undefined));
   }
 
   onNew(batch: RumorBatch, from: Peer): void {
     this.delivery.acknowledge(lastOf(batch), from, true, batch.length);
-    for (const rumor of batch) this.options.run(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
+    for (const rumor of batch) this.notify(() => this.strategy.onRumor?.(toStrategyRumor(rumor), from));
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
@@ -74,12 +76,12 @@ class CustomStrategy implements Dissemination {
   onKnown(rumor: Rumor, from: Peer): void {
     this.delivery.acknowledge(rumor, from, false);
     const isStored = this.node?.rumor(rumor.origin, rumor.id) !== undefined;
-    if (isStored) this.options.run(() => this.strategy.onDuplicate?.(toStrategyRumor(rumor), from));
+    if (isStored) this.notify(() => this.strategy.onDuplicate?.(toStrategyRumor(rumor), from));
   }
 
   onStatus(status: Status, from: Peer): void {
     this.delivery.onStatus(status, from, this.isRepairDisabled ? NO_REPAIRS : undefined);
-    this.options.run(() => this.strategy.onStatus?.(status, from));
+    this.notify(() => this.strategy.onStatus?.(status, from));
   }
 
   onRouteRumorAck(origin: string, from: Peer): void {
@@ -88,22 +90,42 @@ class CustomStrategy implements Dissemination {
 
   onStrategyMessage({ strategy, content }: StrategyMessage, from: Peer): boolean {
     if (strategy !== this.options.hash) return false;
-    this.options.run(() => this.strategy.onMessage?.(content, from));
+    this.notify(() => this.strategy.onMessage?.(content, from));
     return true;
   }
 
+  onPeerInserted(peer: Peer): void {
+    if (this.strategy.onPeerAdded !== undefined) (this.addedPeers ??= new Set()).add(peer);
+  }
+
   onPeerRemoved(peer: Peer): void {
+    this.addedPeers?.delete(peer);
     this.messages.removePeer(peer);
     this.node?.removePeer(peer);
-    this.options.run(() => this.strategy.onPeerRemoved?.(peer));
+    this.notify(() => this.strategy.onPeerRemoved?.(peer));
   }
 
   endIteration(): void {
+    this.reportAddedPeers();
     this.messages.endIteration();
   }
 
   prune(): void {
     this.messages.prune();
+  }
+
+  /** Runs a callback. If a peer's first packet is the cause, the strategy learns of the peer before the packet. */
+  private notify(callback: () => void): void {
+    this.reportAddedPeers();
+    this.options.run(callback);
+  }
+
+  private reportAddedPeers(): void {
+    if (this.addedPeers === undefined) return;
+    for (const peer of this.addedPeers) {
+      this.addedPeers.delete(peer);
+      this.options.run(() => this.strategy.onPeerAdded?.(peer));
+    }
   }
 
   private get isRepairDisabled(): boolean {
@@ -154,6 +176,7 @@ const CALLBACK_NAMES = Object.keys({
   onDuplicate: true,
   onMessage: true,
   onStatus: true,
+  onPeerAdded: true,
   onPeerRemoved: true,
 } satisfies { [Method in keyof Required<Strategy>]: true });
 

@@ -48,6 +48,12 @@ export interface Strategy {
   onMessage?(content: Uint8Array, from: Peer): void;
   /** Called when a peer sends a Status. The node replies to the Status automatically. */
   onStatus?(status: Status, from: Peer): void;
+  /**
+   * Called after a peer has become a neighbor, for example because two moving nodes have come within range. The peer
+   * may have been added by the user, by its own first packet or by `connect`. Neighbors that `node.peers` already
+   * contains when the strategy is created cause no call.
+   */
+  onPeerAdded?(peer: Peer): void;
   /** Called after a neighbor has been removed. Its `perPeer` values have already been deleted. */
   onPeerRemoved?(peer: Peer): void;
 }

@@ -260,6 +260,33 @@ describe('custom strategies', () => {
     expect(() => act(views[0] as StrategyContext)).toThrow(message);
   });
 
+  test('onPeerAdded reports each new neighbor once, before its first message, and omits the initial neighbors', () => {
+    const calls: string[] = [];
+    const create: StrategyFactory = (node) => ({
+      onPeerAdded(peer) {
+        calls.push(`${node.name} added ${node.addressOf(peer)}, ${node.peers.length} peers`);
+        node.sendMessage(BYTES, peer);
+      },
+      onMessage: (_content, from) => void calls.push(`${node.name} message from ${node.addressOf(from)}`),
+    });
+    const { network, nodes } = openRing([create, create, create, create]);
+    network.run(100);
+    expect(calls).toEqual([]);
+    const [first, third] = [nodes[0] as MemoryNode, nodes[2] as MemoryNode];
+    first.command((node) => [node.addPeer(third.address), node.addPeer(third.address)]);
+    network.run(200);
+    // n2 has discovered n0, so adding it as a configured peer changes nothing for the strategy.
+    third.command((node) => node.addPeer(first.address));
+    expect(calls.filter((call) => call.startsWith('n0'))).toEqual([
+      'n0 added 10.0.0.2:5000, 3 peers',
+      'n0 message from 10.0.0.2:5000',
+    ]);
+    expect(calls.filter((call) => call.startsWith('n2'))).toEqual([
+      'n2 added 10.0.0.0:5000, 3 peers',
+      'n2 message from 10.0.0.0:5000',
+    ]);
+  });
+
   test('a strategy cannot send to a removed peer or store state for it, even in onPeerRemoved', () => {
     const [views, seen]: [StrategyContext[], unknown[]] = [[], []];
     const create: StrategyFactory = (node) => {
