@@ -33,6 +33,15 @@ export function formatNumber(value: number): string {
   return short !== 0 && Math.abs(short) < 1e-4 ? short.toExponential() : String(short);
 }
 
+/** Formats a measured time given in milliseconds, for example `1,240 ms`, `14 min 23 s` or `2 h 5 min`. */
+export function formatElapsed(ms: number): string {
+  if (Math.round(ms) < 60_000) return `${formatNumber(ms)} ms`;
+  const seconds = Math.round(ms / 1_000);
+  if (seconds < 3_600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+  const minutes = Math.round(ms / 60_000);
+  return `${formatNumber(Math.floor(minutes / 60))} h ${minutes % 60} min`;
+}
+
 /** Formats a count with its noun, for example `1 link` or `12,345 links`. */
 export function formatCount(number: number, noun: string, plural = `${noun}s`): string {
   return `${formatNumber(number)} ${number === 1 ? noun : plural}`;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { formatBytes, formatPercent } from '../../src/text/format.js';
+import { formatBytes, formatElapsed, formatPercent } from '../../src/text/format.js';
 
 describe('formatBytes', () => {
   test.each([
@@ -26,4 +26,14 @@ describe('formatPercent', () => {
   test('formatPercent does not round a small fraction down to 0%', () => {
     expect(formatPercent(0.000_047)).toBe('0.0047%');
   });
+});
+
+test.each([
+  [59_999, '59,999 ms'],
+  [59_999.6, '1 min 0 s'],
+  [863_402, '14 min 23 s'],
+  [3_599_700, '1 h 0 min'],
+  [43_170_001, '12 h 0 min'],
+])('formatElapsed shows %d ms as %s', (ms, text) => {
+  expect(formatElapsed(ms)).toBe(text);
 });

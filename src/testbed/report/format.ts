@@ -1,14 +1,16 @@
 import { escapeMarkup } from '../../text/escape.js';
-import { formatNumber, formatPercent } from '../../text/format.js';
+import { formatElapsed, formatNumber, formatPercent } from '../../text/format.js';
 
 /**
- * Formats a measured value. Infinity becomes "never", and NaN becomes "unknown".
+ * Formats a measured value. NaN becomes "unknown". An infinite time becomes "never". Any other infinite value, such as
+ * the packets per delivery of a run without deliveries, becomes "n/a".
  *
  * @param unit Suffix of finite values, including any leading space. If the unit is `%`, the value is a percentage.
  */
 export function formatValue(value: number, unit = ''): string {
   if (Number.isNaN(value)) return 'unknown';
-  if (!Number.isFinite(value)) return 'never';
+  if (unit === ' ms') return Number.isFinite(value) ? formatElapsed(value) : 'never';
+  if (!Number.isFinite(value)) return 'n/a';
   return unit === '%' ? formatPercent(value / 100) : `${formatNumber(value)}${unit}`;
 }
 

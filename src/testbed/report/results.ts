@@ -208,7 +208,8 @@ export function formatMetric(name: SummaryMetric, value: number): string {
 export function formatMedian(runs: Reports, name: SummaryMetric): string {
   const { median } = metricDistribution(runs, name);
   const never = runs.filter(({ report }) => getMetric(report, name) === Number.POSITIVE_INFINITY).length;
-  const note = never > 0 && Number.isFinite(median) ? ` (not reached in ${never} of ${runs.length} runs)` : '';
+  const reason = TIME_METRICS.test(name) ? 'not reached' : 'n/a';
+  const note = never > 0 && Number.isFinite(median) ? ` (${reason} in ${never} of ${runs.length} runs)` : '';
   return formatMetric(name, median) + note;
 }
 

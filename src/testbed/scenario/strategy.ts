@@ -87,6 +87,7 @@ export function checkSettingsAffectStrategy(changes: Partial<Settings>, strategy
  */
 export function collectScenarioNotes(...scenarios: readonly Scenario[]): string[] {
   return [
+    ...noteSharedAntiEntropy(scenarios),
     ...new Set(
       scenarios.flatMap((scenario) => [
         ...scenario.notes,
@@ -96,6 +97,16 @@ export function collectScenarioNotes(...scenarios: readonly Scenario[]): string[
         ...noteLargeCluster(scenario),
       ]),
     ),
+  ];
+}
+
+/** Warns that a comparison of strategies on moving nodes mostly measures anti-entropy, which runs under all of them. */
+export function noteSharedAntiEntropy(scenarios: readonly Scenario[]): string[] {
+  const isComparison = new Set(scenarios.map((scenario) => strategiesOf(scenario).join())).size > 1;
+  const isMoving = scenarios.some(({ mobility }) => mobility !== undefined);
+  if (!isComparison || !isMoving || scenarios.some(({ settings }) => settings.antiEntropy === 0)) return [];
+  return [
+    'anti-entropy carries messages between contacts for all of these strategies, which hides their differences; to measure the strategies alone, add --set antiEntropy=0',
   ];
 }
 

@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 // Preload the module so that loading it does not count toward a test's timeout.
 import '../../../src/cli/network/run/run-file.js';
+import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { run as runCommand } from '../fake-io.js';
 
@@ -271,5 +272,62 @@ describe('peerster network run --compare', () => {
     const { status, io } = await run(file('wrong.yaml', NETWORK), ...flags);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(message);
+  });
+});
+
+describe('strategies on moving nodes', { tags: ['slow'] }, () => {
+  /** The ferry b takes the message from a to c, which it reaches after 863 seconds. */
+  const FERRY = `
+nodes: [a, b, c]
+links: { delay: 10 ms }
+mobility:
+  range: 100
+  until: 900 s
+  step: 1 s
+  move:
+    paths:
+      - { node: a, waypoints: [[0, 0, 0]] }
+      - { node: b, waypoints: [[0, 0, 0], [900 s, 900, 0]] }
+      - { node: c, waypoints: [[0, 962.5, 0]] }
+workload: { from: a, once: 0 }
+end: 900 s
+`;
+  const NOTE = /anti-entropy carries messages between contacts for all of these strategies.*--set antiEntropy=0/;
+  const strategies = () =>
+    `${file('idle.ts', 'export default () => ({});')},${join(ROOT, 'examples/strategies/epidemic.ts')}`;
+
+  test('a comparison points out anti-entropy, in the terminal and on the page', async () => {
+    const page = join(directory, 'ferry.html');
+    const { io } = await run(file('ferry.yaml', FERRY), '--compare', strategies(), '--html', page);
+    expect(io.stdout).toMatch(NOTE);
+    expect(readFileSync(page, 'utf8')).toMatch(NOTE);
+    expect((await run(file('ferry.yaml', FERRY))).io.stdout).not.toMatch(NOTE);
+  });
+
+  test('without anti-entropy, epidemic routing delivers and an empty strategy does not', async () => {
+    const { io } = await run(file('ferry.yaml', FERRY), '--compare', strategies(), '--set', 'antiEntropy=0');
+    expect(io.stdout).not.toMatch(NOTE);
+    expect(io.stdout).toMatch(/time to 100% +never +14 min 23 s \*/);
+    expect(io.stdout).toMatch(/packets per delivery +n\/a +\d/);
+  });
+
+  test('a sweep points out anti-entropy, and accepts the flag that it suggests', async () => {
+    const sweep = (name: string, ...flags: readonly string[]) => {
+      const options = ['--vary', `strategy=${strategies()}`, '--runs=1', '--jobs=1', ...flags];
+      return runCommand(
+        'network',
+        'sweep',
+        file('ferry.yaml', FERRY),
+        '--output-dir',
+        join(directory, name),
+        ...options,
+      );
+    };
+    expect((await sweep('shared')).io.stderr).toMatch(NOTE);
+    expect(readFileSync(join(directory, 'shared/sweep.html'), 'utf8')).toMatch(NOTE);
+    const { io } = await sweep('alone', '--set', 'antiEntropy=0');
+    expect(io.stderr).not.toMatch(NOTE);
+    expect(io.stdout).toMatch(/idle\.ts +0 +1 +never .* n\/a \(too few runs\)\n.*epidemic\.ts +0 +1 +14 min 23 s /);
+    expect((await sweep('list', '--set', 'loss=0,5%')).io.stderr).toContain('--set loss has several values');
   });
 });

@@ -9,7 +9,7 @@ import type { ScenarioRun } from '../../../testbed/report/results.js';
 import { runScenarioRepeatedly } from '../../../testbed/runner/run-all.js';
 import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
 import type { Task, TaskContext } from '../../../testbed/runner/workers/worker-process.js';
-import { formatCount } from '../../../text/format.js';
+import { formatCount, formatElapsed } from '../../../text/format.js';
 import { formatRounded } from '../../output/format-values.js';
 import { type ResolvedRunFlags, type ScenarioVariant, toFileName } from '../read-network-file.js';
 
@@ -88,7 +88,7 @@ export async function executeRuns(
 }
 
 function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string {
-  return `${formatCount(rumors, 'rumor')}, ${formatCount(deliveries, 'delivery', 'deliveries')} at ${formatRounded(ms)} ms (limit: ${formatRounded(limit)} ms)`;
+  return `${formatCount(rumors, 'rumor')}, ${formatCount(deliveries, 'delivery', 'deliveries')} at ${formatElapsed(ms)} (limit: ${formatElapsed(limit)})`;
 }
 
 /** Returns a function that creates the packet captures of a run, given the zero-based run number. */

@@ -10,10 +10,10 @@ import type { Io } from '../../io.js';
 import { Argument, Option, Parser } from '../../parser/declarations.js';
 import { ShortHelpParser } from '../../parser/short-help.js';
 import { integerParser } from '../../parser/values.js';
-import { firstSeedOption } from '../options.js';
+import { firstSeedOption, overrideOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 
-const COMMON_OPTIONS = ['--vary', '--runs', '--until', '--seed', '--output-dir', '--shard'];
+const COMMON_OPTIONS = ['--vary', '--set', '--runs', '--until', '--seed', '--output-dir', '--shard'];
 
 const EXAMPLES = `
 You can vary settings (coin, fanOut, ackTimeout; see docs/reference/settings.md), link properties
@@ -53,6 +53,7 @@ export function createSweepParser(io: Io): Parser {
         .repeatable()
         .setsOptions(),
     )
+    .addOption(overrideOption())
     .addOption(
       new Option('--runs <number>', 'number of runs per combination (default: 10, or up to 1000 with --until)')
         .argParser(integerParser(1, INPUT_LIMITS.sweepRuns.max))

@@ -369,9 +369,11 @@ export interface LoadedSweep {
  */
 async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<LoadedSweep> {
   const runs = chooseRuns(flags);
-  const parameters = parseParameters(flags.vary, runs);
+  const parameters = parseParameters(flags, runs);
   const source = await readNetworkText(file, io);
   const scenarios = await readScenarios(source, parameters, flags, io);
+  const notes = collectScenarioNotes(...scenarios);
+  for (const note of notes) io.err(`note: ${note}\n`);
   const { engine, seed } = resolveRunFlags({ ...flags, runs }, scenarios[0]);
   const sweep = {
     title: scenarios[0].name,
@@ -381,6 +383,7 @@ async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<Loade
     seed,
     runs,
     until: flags.until,
+    ...(notes.length > 0 && { notes }),
   };
   return { sweep, scenarios };
 }
@@ -421,8 +424,6 @@ async function readScenarios(
   } finally {
     progress.clear();
   }
-  for (const note of new Set(scenarios.flatMap((scenario) => collectScenarioNotes(scenario))))
-    io.err(`note: ${note}\n`);
   return scenarios as [Scenario, ...Scenario[]]; // There is always at least one combination.
 }
 
@@ -440,8 +441,11 @@ function chooseRuns({ runs, until }: SweepFlags): number {
   return runs ?? DEFAULT_MAX_RUNS_WITH_UNTIL;
 }
 
-function parseParameters(vary: readonly string[] = [], runs: number): readonly SweepParameter[] {
-  const parameters = withUsageErrors(() => vary.map(parseParameter));
+/** Parses --vary and --set. A --set flag becomes a parameter with one value, so that the tables record it. */
+function parseParameters({ vary = [], set = [] }: SweepFlags, runs: number): readonly SweepParameter[] {
+  const parameters = withUsageErrors(() => [...vary, ...set].map(parseParameter));
+  const varied = parameters.slice(vary.length).find(({ values }) => values.length > 1);
+  if (varied !== undefined) throw new UsageError(`--set ${varied.name} has several values; use --vary instead`);
   withUsageErrors(() => checkParameters(parameters));
   const count = countCombinations(parameters) * runs;
   if (count > INPUT_LIMITS.sweepRuns.max)
@@ -469,6 +473,8 @@ async function checkSweepScenario(scenario: Scenario, flags: SweepFlags): Promis
 export interface SweepFlags {
   /** Unparsed --vary values, each in the form NAME=VALUES. */
   readonly vary?: readonly string[];
+  /** Unparsed --set values, each in the form NAME=VALUE. */
+  readonly set?: readonly string[];
   readonly runs?: number;
   /** Target half-width of the confidence interval, as a fraction of the median. */
   readonly until?: number;
@@ -480,7 +486,14 @@ export interface SweepFlags {
 }
 
 /** Formats the command line that runs the whole sweep, without --shard and --output-dir. */
-function formatSweepCommand(file: string, { vary, runs, until, seed, engine }: SweepFlags): string {
-  const options = formatOptions({ vary, runs, until: until === undefined ? undefined : `ci=${until}`, seed, engine });
+function formatSweepCommand(file: string, { vary, set, runs, until, seed, engine }: SweepFlags): string {
+  const options = formatOptions({
+    vary,
+    set,
+    runs,
+    until: until === undefined ? undefined : `ci=${until}`,
+    seed,
+    engine,
+  });
   return `peerster network sweep ${formatShellWord(file)}${options}`;
 }

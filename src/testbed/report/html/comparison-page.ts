@@ -2,6 +2,7 @@
 
 import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
+import { noteSharedAntiEntropy } from '../../scenario/strategy.js';
 import { coverageChart } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
 import { CARD_SIZE } from '../charts/plot.js';
@@ -72,7 +73,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance, r
       infectionSection(strategies),
       ...strategies.flatMap((strategy) => RESULT_SECTIONS.map((make) => sectionOf(strategy, make))),
       graphSection(first),
-      notesSection(notes),
+      notesSection([...noteSharedAntiEntropy(strategies.map((each) => each.scenario)), ...notes]),
       filesSection(first, provenance),
     ],
     footnote: FIGURES_FOOTNOTE,

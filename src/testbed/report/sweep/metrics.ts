@@ -124,10 +124,15 @@ function toPercent({ value, interval }: Estimate): Estimate {
   return { value: 100 * value, interval: interval && { low: 100 * interval.low, high: 100 * interval.high } };
 }
 
-/** Formats a confidence interval without its unit, for example `410 to 430`. Empty if there is no interval. */
+/**
+ * Formats a confidence interval, for example `410 to 430`. The unit is left out, unless a bound is long enough to be
+ * shown in minutes. Empty if there is no interval.
+ */
 export function formatInterval({ interval }: Estimate, unit: string): string {
-  const format = (value: number): string => formatValue(value, unit).replace(unit, '');
-  return interval === undefined ? '' : [...new Set([interval.low, interval.high].map(format))].join(' to ');
+  if (interval === undefined) return '';
+  const bounds = [...new Set([interval.low, interval.high].map((value) => formatValue(value, unit)))];
+  const hasOtherUnit = bounds.some((bound) => /\d/.test(bound) && !bound.endsWith(unit));
+  return bounds.map((bound) => (hasOtherUnit ? bound : bound.replace(unit, ''))).join(' to ');
 }
 
 /** The metric that decides when to stop. A parameter combination gets more runs until this metric is precise enough. */
@@ -281,6 +286,7 @@ export interface SweepResults {
   readonly title: string;
   /** Version and command line with which the sweep can be reproduced. */
   readonly provenance: string;
+  readonly notes?: readonly string[];
   readonly parameters: readonly SweepParameter[];
   readonly combinations: readonly SweepCombination[];
 }

@@ -20,6 +20,7 @@ import {
   type SortableRow,
   sortableTable,
 } from '../html/page.js';
+import { notesSection } from '../html/sections.js';
 import {
   type CombinationMedians,
   type DisplayedMetric,
@@ -53,7 +54,7 @@ export function sweepPage(sweep: SweepMedians, reproduction?: Reproduction): str
       (failed === 0 ? '' : notice('FAIL', `${formatCount(failed, 'run')} failed (see runs.csv).`)) +
       reproductionMarkup(reproduction) +
       figures,
-    sections: [...chartSections, tableSection(sweep, measures)],
+    sections: [notesSection(sweep.notes ?? []), ...chartSections, tableSection(sweep, measures)],
     footnote: FIGURES_FOOTNOTE,
     provenance,
   });
@@ -130,7 +131,7 @@ function metricSection(sweep: SweepMedians, layout: ChartLayout, measure: Displa
     heading: capitalize(measure.title),
     isHalf: panels.size === 1,
     ...(!isReached && {
-      caption: 'A hollow marker at the top edge means that at least half of the runs never reached the target.',
+      caption: `A hollow marker at the top edge means that at least half of the runs ${measure.unit === ' ms' ? 'never reached the target' : 'delivered nothing'}.`,
     }),
     content: `${renderLegend(parameters, layout)}<div${panels.size > 1 ? ' class="beside"' : ''}>${figures.join('')}</div>`,
   };

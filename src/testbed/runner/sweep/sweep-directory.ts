@@ -423,6 +423,8 @@ export interface SweepProvenance extends SweepPlan, Provenance {
   /** Name of the network. */
   readonly title: string;
   readonly engine: EngineKind;
+  /** The notes about the network file. Absent if there are none. */
+  readonly notes?: readonly string[];
 }
 
 /**
@@ -445,13 +447,13 @@ function fingerprintOfSweep(sweep: SweepProvenance): string {
 
 /** Groups the finished runs by combination. The result does not depend on sharding, execution order or the machine. */
 export function collectSweepResults(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
-  const { title, parameters } = sweep;
+  const { title, parameters, notes = [] } = sweep;
   const combinations = combinationsOf(parameters).map((values) => ({ values, runs: [] as SweepRun[] }));
   for (const { number, combination } of neededRuns(sweep, finished)) {
     const run = finished.get(number);
     if (run !== undefined) combinations[combination]?.runs.push(run);
   }
-  return { title, provenance: formatProvenance(sweep), parameters, combinations };
+  return { title, provenance: formatProvenance(sweep), notes, parameters, combinations };
 }
 
 /** Atomically replaces a file. If the write fails, leaves the old file intact and throws DISK_FAILED. */

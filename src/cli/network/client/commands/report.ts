@@ -1,11 +1,11 @@
 // `peerster network report`: shows a network's metrics and their lower bounds.
 
+import { fromDuration } from '../../../../../clients/typescript/src/durations.js';
 import type * as api from '../../../../gen/peerster/v1alpha/network.js';
-import { formatNumber, formatPercent } from '../../../../text/format.js';
+import { formatElapsed, formatNumber, formatPercent } from '../../../../text/format.js';
 import { formatTable } from '../../../output/table.js';
 import type { HandlerContext } from '../call-server.js';
 import { clientSubcommand } from '../subcommand.js';
-import { formatMs } from '../values.js';
 
 export const networkReportParser = clientSubcommand({
   name: 'report',
@@ -25,11 +25,7 @@ function formatReport(networkReport: api.NetworkReport): string {
     ['nodes up', formatNumber(networkReport.upNodeCount), ''],
     ['rumors', formatNumber(Number(networkReport.rumorCount)), ''],
     ['deliveries', formatNumber(Number(networkReport.deliveryCount)), ''],
-    ...networkReport.coverage.map(({ fraction, time }) => [
-      `time to ${formatPercent(fraction)}`,
-      time === undefined ? 'not reached' : formatMs(time),
-      '',
-    ]),
+    ...networkReport.coverage.map(({ fraction, time }) => [`time to ${formatPercent(fraction)}`, formatTime(time), '']),
     ...formatStablePairs(networkReport.stable),
     ['residue', formatPercent(networkReport.residue), ''],
     ['max hops', formatNumber(networkReport.maxHops), `lower bound ${formatNumber(networkReport.lowerBoundHops)}`],
@@ -48,7 +44,7 @@ function formatReport(networkReport: api.NetworkReport): string {
     ]),
     ['packets lost', formatNumber(Number(networkReport.lostPacketCount)), ''],
   ];
-  return formatTable(['', formatMs(networkReport.time), ''], rows);
+  return formatTable(['', formatTime(networkReport.time), ''], rows);
 }
 
 function formatStablePairs(stable: api.StablePairsReport | undefined): string[][] {
@@ -56,6 +52,10 @@ function formatStablePairs(stable: api.StablePairsReport | undefined): string[][
   return [
     ['stable pairs', formatNumber(Number(stable.pairCount)), ''],
     ['stable delivered', formatPercent(stable.deliveredFraction), 'within 5 s'],
-    ['stable median', stable.medianLatency === undefined ? 'not reached' : formatMs(stable.medianLatency), ''],
+    ['stable median', formatTime(stable.medianLatency), ''],
   ];
+}
+
+function formatTime(time: api.NetworkReport['time']): string {
+  return time === undefined ? 'not reached' : formatElapsed(fromDuration(time));
 }
