@@ -154,7 +154,7 @@ def test_the_check_in_the_guide_allows_only_best_effort_messages(create_network:
         for test in re.findall(r"^def (test\w*)", TESTS, re.M)
     ],
 )
-def test_the_classroom_step_in_the_guide_passes_the_solution_but_not_the_starter(tmp_path: Path, test: str) -> None:
+def test_the_workflow_step_in_the_guide_passes_the_solution_but_not_the_starter(tmp_path: Path, test: str) -> None:
     guide = (LAB.parents[1] / "docs/guides/build-a-lab.md").read_text(encoding="utf-8")
     (command,) = re.findall(r"^.* pytest .*-k test_delivery .*", guide, re.M)
     command = command.replace("test_delivery", test)

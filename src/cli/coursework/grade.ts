@@ -71,7 +71,7 @@ const COMMON_OPTIONS = [
 
 const EXAMPLES = `
 The input can contain one directory or archive per student, optionally nested in
-another directory, as exported by Moodle, Gradescope, Canvas and GitHub Classroom.
+another directory, as exported by Moodle, Gradescope, Canvas and Classroom 50.
 Each submission is copied, built and run in a sandbox with access to its own files
 and no network. The original files are not modified.
 

@@ -3,14 +3,15 @@
 //   Moodle            Ann Lee_4711_assignsubmission_file/hw.zip    mod/assign/classes/downloader.php
 //   Canvas            leeann_LATE_4711_9876_hw.zip                 lib/content_zipper.rb
 //   Gradescope        submission_4711/, with submission_metadata.yml
-//   GitHub Classroom  gossip-submissions/gossip-ann/               gh classroom clone student-repos
+//   GitHub            gossip-submissions/gossip-ann/               plain clones, or those of GitHub Classroom
+//                     cs-gossip_submissions_DATE/cs-gossip-ann/    gh teacher download, of Classroom 50
 import { basename, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { stripArchiveExtension } from './unpack.js';
 
 /** A student or group, as a platform identifies it. */
 export interface Author {
-  readonly platform: 'Moodle' | 'Canvas' | 'Gradescope' | 'GitHub Classroom';
+  readonly platform: 'Moodle' | 'Canvas' | 'Gradescope' | 'GitHub';
   readonly name: string;
   /** Distinguishes authors with the same name. In Moodle, this is the ID of either a participant or a group. */
   readonly id: string;
@@ -29,6 +30,9 @@ export interface Upload {
 
 /** Matches a directory or the prefix of a file. The default group, for students without a group, has no ID. */
 const MOODLE = /^(?<name>.+?(?=_\d{1,19}_)|[^_]+)(?:_(?<id>\d{1,19}))?_assignsubmission_(?<plugin>[a-z\d]+)_?/;
+
+/** Matches a directory of repositories, and captures the assignment, with which their names start. */
+const CLONES = /^(.+)(?:-submissions|_submissions_[\d_]+T[\d_]+)$/;
 
 /** Matches the start of a date, such as `2026_11`, `20261103_` or `03_11_2026`. */
 const DATE = String.raw`20[1-4]\d(?:[01]\d[0-3]\d)?_|\d\d?_\d\d?_(?:20)?\d\d(?!\d)`;
@@ -72,14 +76,15 @@ export function identifyUploads(
   entries: readonly string[],
   submitters: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, Upload> {
-  const prefix = /^(.+-)submissions$/.exec(stripArchiveExtension(basename(resolve(directory))))?.[1];
+  const assignment = CLONES.exec(stripArchiveExtension(basename(resolve(directory))))?.[1];
+  const prefix = assignment && `${assignment}-`;
   const isCanvas = 2 * entries.filter((entry) => CANVAS.test(entry)).length > entries.length;
   const identify = (entry: string): Upload | undefined => {
     const stem = stripArchiveExtension(entry);
     const name = submitters.get(stem);
     if (name !== undefined) return { author: { platform: 'Gradescope', name, id: stem.replace('submission_', '') } };
     if (prefix === undefined || !stem.startsWith(prefix) || stem === prefix) return parseUploadName(entry, isCanvas);
-    return { author: { platform: 'GitHub Classroom', name: stem.slice(prefix.length), id: '' } };
+    return { author: { platform: 'GitHub', name: stem.slice(prefix.length), id: '' } };
   };
   const uploads = entries.flatMap((entry) => {
     const upload = identify(entry);
