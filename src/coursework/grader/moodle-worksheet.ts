@@ -15,6 +15,13 @@ const HEADINGS = {
   group: ['Group', 'Groupe', 'Gruppe', 'Gruppo', 'Grupo'],
   grade: ['Grade', 'Note', 'Bewertung', 'Valutazione', 'Calificación'],
   maximum: ['Maximum grade', 'Note maximale', 'Bestwertung', 'Valutazione massima', 'Calificación máxima'],
+  changeable: [
+    'Grade can be changed',
+    'La note peut être modifiée',
+    'Bewertung kann geändert werden',
+    'La valutazione può essere cambiata',
+    'La calificación puede ser cambiada',
+  ],
   modified: [
     'Last modified (grade)',
     'Dernière modification (note)',
@@ -68,21 +75,40 @@ function simplify(name: string): string {
   return name.normalize().replaceAll(/&?amp;?|[\s\p{Cc}_&<>"`|'’:\\/]/gu, '');
 }
 
+/**
+ * Returns the items of the assignment's scale, from lowest to highest, or undefined if the assignment has points. An
+ * assignment with the grade type "None" has an empty scale.
+ */
+function readScale({ header, rows: [row = []] }: MoodleWorksheet): readonly string[] | undefined {
+  // The column after the grade has the maximum, or one line for each item of the scale. With "None", Moodle omits that
+  // column, and older versions write a maximum of 0.
+  const maximum = row[findColumn(header, 'maximum')];
+  if (maximum !== undefined) return parseNumber(maximum) === 0 ? [] : undefined;
+  const items = row[findColumn(header, 'grade') + 1]?.split('\n').map((item) => item.trim()) ?? [];
+  if (items.length > 1) return items;
+  return findColumn(header, 'changeable') < 0 ? undefined : [];
+}
+
+function parseNumber(cell: string): number {
+  return Number(cell.replace(',', '.') || Number.NaN);
+}
+
 /** A filled-in worksheet. */
 export interface MoodleImport {
   readonly csv: string;
   /** The grades whose feedback Moodle will deliver to the right students under the ID of the export. */
   readonly feedback: ReadonlySet<Grade>;
-  /** One line for each row that got no grade, and for each submission without a row. */
+  /** Lines that name the rows whose grades will not reach Moodle, and the submissions without a row. */
   readonly warnings: readonly string[];
 }
 
 /** Enters the grades into a worksheet. Rows that do not match stay unchanged, so Moodle ignores them. */
-export function fillWorksheet({ header, rows }: MoodleWorksheet, { grades, grading }: ClassGrades): MoodleImport {
+export function fillWorksheet(worksheet: MoodleWorksheet, { grades, grading }: ClassGrades): MoodleImport {
+  const { header, rows } = worksheet;
   const { maxPoints } = grading;
   const read = (row: Row, column: Column) => row[findColumn(header, column)] ?? '';
   const idOf = (row: Row) => /\d*$/.exec(read(row, 'identifier'))?.[0] ?? '';
-  const maximumOf = (row: Row) => Number(read(row, 'maximum').replace(',', '.')) || maxPoints;
+  const maximumOf = (row: Row) => parseNumber(read(row, 'maximum')) || maxPoints;
   const groups = Map.groupBy(new Set(rows.map((row) => read(row, 'group'))), simplify);
   const byAuthor = Map.groupBy(
     grades,
@@ -103,6 +129,16 @@ export function fillWorksheet({ header, rows }: MoodleWorksheet, { grades, gradi
       ? []
       : `the maximum grade is ${maximum} in Moodle, but ${maxPoints} here; points are not scaled`,
   );
+  // On a scale from 1 to 6, Moodle would import 6 of 100 points as the best grade.
+  const scale = readScale(worksheet);
+  const acceptsPoints = scale === undefined || parseNumber(scale.at(-1) ?? '') === maxPoints;
+  if (!acceptsPoints) {
+    const type = scale.length === 0 ? 'no grade' : `a scale (${scale.join(', ')})`;
+    warnings.push(
+      `no grades were entered, because the assignment has ${type} in Moodle; enter them manually, or set its grade type to "Point" and download the worksheet again`,
+    );
+  }
+  const zeros: string[] = [];
   const matches = rows.map(findGrades);
   const filled = rows.map((row, at) => {
     const [grade, ...others] = matches[at] as readonly Grade[];
@@ -110,13 +146,23 @@ export function fillWorksheet({ header, rows }: MoodleWorksheet, { grades, gradi
     const label = [read(row, 'identifier'), read(row, 'name'), read(row, 'group')].filter(Boolean).join(', ');
     if (grade === undefined) warnings.push(`no submission matches the row of ${label}`);
     else if (others.length > 0) warnings.push(`${others.length + 1} submissions match the row of ${label}`);
-    else if ((total ?? 0) > maximumOf(row))
-      warnings.push(`Moodle will ignore the grade of ${label}, which is too high`);
-    if (grade === undefined) return row;
+    if (grade === undefined || !acceptsPoints) return row;
+    const withGrade = (cell: string) => row.with(findColumn(header, 'grade'), cell);
+    if (total === undefined) return withGrade('');
+    const cell = scale === undefined ? String(total) : scale.find((item) => parseNumber(item) === total);
+    const ignore = (reason: string) => warnings.push(`Moodle will ignore the grade of ${label}, which is ${reason}`);
+    if (cell === undefined) ignore(`not on the scale (${total})`);
+    else if (total > maximumOf(row)) ignore('too high');
+    // "No" starts with the same letter in all supported languages.
+    else if (read(row, 'changeable').startsWith('N')) ignore('locked or overridden');
+    else if (total === 0 && scale === undefined) zeros.push(label);
     // Moodle ignores a row that is older than its own record.
-    const dated = total === undefined ? row : row.with(findColumn(header, 'modified'), new Date().toISOString());
-    return dated.with(findColumn(header, 'grade'), String(total ?? ''));
+    return withGrade(cell ?? '').with(findColumn(header, 'modified'), new Date().toISOString());
   });
+  if (zeros.length > 0)
+    warnings.push(
+      `Moodle 5.3 may skip a grade of 0 and keep an earlier grade; after the upload, check ${zeros.join('; ')}`,
+    );
   const matched = new Set(matches.flat());
   for (const { result } of grades.filter((each) => !matched.has(each)))
     warnings.push(`no row matches the submission of ${result.submission}`);

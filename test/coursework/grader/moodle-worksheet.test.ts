@@ -113,3 +113,37 @@ test('a participant with several programs gets a remark, and no worksheet is wri
     expect(text?.match(/Bob submitted 2 programs; choose one and enter its grade manually/g)).toHaveLength(2);
   expect(reports.filter(({ path }) => path.startsWith('moodle/'))).toEqual([]);
 });
+
+const FULL = (type: string) => `Identifier,"Full name",Grade,${type}"Grade can be changed","Last modified (grade)"\n`;
+
+test('the warnings name the rows with a zero or a locked grade, which Moodle may not import', () => {
+  const rows = 'Participant 1,Ann,8,10,Yes,-\nParticipant 2,Bob,,10,No,-\nParticipant 3,Eve,,10,Yes,-\n';
+  expect(fill(FULL('Maximum grade,') + rows, ['Ann', '1', 0], ['Bob', '2', 5], ['Eve', '3', 0])).toMatchObject({
+    totals: ['0', '5', '0'],
+    warnings: [
+      'Moodle will ignore the grade of Participant 2, Bob, which is locked or overridden',
+      expect.stringMatching(/^Moodle 5\.3 may skip a grade of 0 .* Participant 1, Ann; Participant 3, Eve$/),
+    ],
+  });
+});
+
+test.each([
+  ['Scale,', '"Fail\n Pass",', 'a scale (Fail, Pass)'],
+  ['Scale,', '"4\r\n5\r\n6",', 'a scale (4, 5, 6)'],
+  ['', '', 'no grade'],
+  ['Maximum grade,', '0.00,', 'no grade'],
+])('an assignment with the column %j and the value %j gets feedback, but no points', (heading, cell, type) => {
+  expect(fill(`${FULL(heading)}Participant 1,Ann,,${cell}Yes,-\n`, ['Ann', '1', 6])).toMatchObject({
+    totals: [''],
+    warnings: [expect.stringContaining(`the assignment has ${type} in Moodle`)],
+    feedback: ['Ann_1'],
+  });
+});
+
+test('a scale that ends with the maximum points gets the totals that it contains', () => {
+  const rows = ['1,Ann', '2,Bob'].map((who) => `Participant ${who},,"0.0\n5.0\n10.0",Yes,-\n`).join('');
+  expect(fill(FULL('Scale,') + rows, ['Ann', '1', 5], ['Bob', '2', 7])).toMatchObject({
+    totals: ['5.0', ''],
+    warnings: ['Moodle will ignore the grade of Participant 2, Bob, which is not on the scale (7)'],
+  });
+});
