@@ -122,7 +122,8 @@ func WithStateLoss(whenGood, whenBad float64) FaultOption {
 	}
 }
 
-// Delay returns a fault that delays each packet. The delay is constant unless [WithMaxDelay] is given.
+// Delay returns a fault that delays each packet. The delay is constant unless [WithMaxDelay] or [WithJitter] is
+// given.
 func Delay(delay time.Duration, options ...FaultOption) Fault {
 	constant := &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
 	return newFault(&npb.Fault{Kind: &npb.Fault_Delay{Delay: constant}}, options...)
@@ -133,9 +134,22 @@ func WithMaxDelay(maxDelay time.Duration) FaultOption {
 	return func(fault *npb.Fault) error {
 		minDelay := fault.GetDelay().GetConstant()
 		if minDelay == nil {
-			return invalidRequest("WithMaxDelay applies only to Delay, and only once")
+			return invalidRequest("WithMaxDelay applies only to Delay, only once, and not with WithJitter")
 		}
 		fault.GetDelay().Distribution = &npb.DelayFault_Uniform{Uniform: &npb.UniformDelay{Min: minDelay, Max: durationpb.New(maxDelay)}}
+		return nil
+	}
+}
+
+// WithJitter distributes a [Delay] or [WithDelay] normally, with its delay as the mean and jitter as the standard
+// deviation. Negative samples count as 0, so a mean of 0 leaves half of the packets on time.
+func WithJitter(jitter time.Duration) FaultOption {
+	return func(fault *npb.Fault) error {
+		mean := fault.GetDelay().GetConstant()
+		if mean == nil {
+			return invalidRequest("WithJitter applies only to Delay, only once, and not with WithMaxDelay")
+		}
+		fault.GetDelay().Distribution = &npb.DelayFault_Normal{Normal: &npb.NormalDelay{Mean: mean, Jitter: durationpb.New(jitter)}}
 		return nil
 	}
 }

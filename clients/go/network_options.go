@@ -214,7 +214,7 @@ func WithEncryption() NetworkOption {
 func WithDelay(delay time.Duration, options ...FaultOption) NetworkOption {
 	fault := Delay(delay, options...)
 	if fault.err != nil || fault.message.Selection != nil {
-		return invalidOption("WithDelay accepts only one WithMaxDelay option: use AddFaults to delay specific links")
+		return invalidOption("WithDelay accepts only one WithMaxDelay or WithJitter option: use AddFaults to delay specific links")
 	}
 	return creationOption(func(r *npb.CreateNetworkRequest) {
 		r.Links = &npb.LinkSettings{Delay: fault.message.GetDelay(), Loss: r.Links.GetLoss()}

@@ -120,6 +120,7 @@ func TestFaultsReachServerWithTheirOptions(t *testing.T) {
 	expectEqual(t, inject(peerster.Loss(0.1, peerster.At("n2"))).Selection.Senders.Names, "[n2]")
 	expectEqual(t, inject(peerster.BurstLoss(0.1, 0.2, peerster.WithStateLoss(0.3, 0.4))).GetBurstLoss().GetLossWhenBad(), 0.4)
 	expectEqual(t, inject(peerster.Delay(0, peerster.WithMaxDelay(time.Second))).GetDelay().GetUniform().Max.AsDuration(), time.Second)
+	expectEqual(t, inject(peerster.Delay(0, peerster.WithJitter(time.Second))).GetDelay().GetNormal().Jitter.AsDuration(), time.Second)
 	expectEqual(t, inject(peerster.Duplication(0.1)).GetDuplication(), 0.1)
 	expectEqual(t, inject(peerster.Corruption(0.1)).GetCorruption(), 0.1)
 	expectEqual(t, inject(peerster.Bandwidth(1000, peerster.WithQueueBytes(2000))).GetBandwidth().GetQueueBytes(), 2000)

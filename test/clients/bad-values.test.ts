@@ -90,6 +90,7 @@ function listParameters({ network, node, embedded, create }: Clients) {
     ['delay', BAD_DURATIONS, (max) => create({ delay: [0, max] })],
     ['delay', BAD_DURATIONS, (ms) => faults.delay(ms)],
     ['delay', BAD_DURATIONS, (ms) => faults.slow('n1', ms)],
+    ['jitter', BAD_DURATIONS, (jitter) => faults.delay(0, { jitter })],
     ['maxDelay', BAD_DURATIONS, (maxDelay) => faults.delay(0, { maxDelay })],
     ['speed', [-1, Number.NaN, Number.POSITIVE_INFINITY], (speed) => network.setSpeed(speed)],
     ['loss', [-1, Number.NaN, 2], (loss) => create({ loss })],

@@ -27,6 +27,7 @@ test('the server receives the parameters of faults', async () => {
   await network.addFaults(
     faults.burstLoss(0.1, 0.2, { lossWhenBad: 0.5 }),
     faults.delay(1_000, { maxDelay: 2_000 }),
+    faults.delay(1_000, { jitter: 3_000 }),
     faults.corruption(0.3, { at: 'n2' }),
     faults.bandwidth(1_000, { queueBytes: 5_000 }),
     faults.slow('n3', 10),
@@ -35,11 +36,13 @@ test('the server receives the parameters of faults', async () => {
   expect((await network.info()).faults).toMatchObject([
     { kind: { value: { goodToBad: 0.1, badToGood: 0.2, lossWhenBad: 0.5 } } },
     { kind: { value: { distribution: { value: { min: { seconds: 1n }, max: { seconds: 2n } } } } } },
+    { kind: { value: { distribution: { value: { mean: { seconds: 1n }, jitter: { seconds: 3n } } } } } },
     { kind: { $case: 'corruption', value: 0.3 }, selection: { senders: { names: ['n2'] } } },
     { kind: { value: { bytesPerSecond: 1_000n, queueBytes: 5_000n } } },
     { kind: { $case: 'slow' }, selection: { senders: { names: ['n3'] } } },
     { selection: { oneWay: true } },
   ]);
+  expect(() => faults.delay(0, { maxDelay: 1, jitter: 1 })).toThrow('cannot be combined');
 });
 
 test.for<[string, (network: Network) => Promise<unknown>]>([

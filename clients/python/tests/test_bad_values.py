@@ -90,6 +90,7 @@ CASES: list[tuple[str, str, list[Any]]] = [
     ("network.add_faults(faults.burst_loss(x, 0.5))", "good", BAD_FRACTIONS),
     ("network.add_faults(faults.bandwidth(x))", "bytes", [0, *BAD_INTEGERS]),
     ("network.add_faults(faults.mtu(x))", "mtu", [0, *BAD_INTEGERS]),
+    ("faults.delay(0, jitter=x)", "jitter", BAD_DURATIONS + HUGE_DURATIONS),
     ("faults.delay(0, x)", "delay", BAD_DURATIONS + HUGE_DURATIONS),
     ("faults.slow('n1', x)", "delay", BAD_DURATIONS + HUGE_DURATIONS),
     ("faults.with_duration(x, faults.loss(0.1))", "duration", BAD_DURATIONS + HUGE_DURATIONS),

@@ -133,6 +133,14 @@ def test_every_kind_of_fault_can_be_added_and_healed(create_network: StartNetwor
     assert sorted(network.heal()) == sorted(ids)
 
 
+def test_a_delay_can_have_jitter_instead_of_a_maximum(create_network: StartNetwork) -> None:
+    normal = faults.delay(0.05, jitter=0.009).delay.normal
+    assert (normal.mean.ToMilliseconds(), normal.jitter.ToMilliseconds()) == (50, 9)
+    assert create_network(nodes=2).add_faults(faults.delay(0, jitter=0.1))
+    with pytest.raises(ValueError, match="cannot be combined"):
+        faults.delay(0, 1, jitter=1)
+
+
 def test_network_iterates_over_nodes_and_looks_them_up_by_name(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=3)
     assert [node.name for node in network] == ["n1", "n2", "n3"]

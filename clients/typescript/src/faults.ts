@@ -1,7 +1,7 @@
 // Helpers that create common faults for `Network.addFaults`. Build other faults with `network.Fault.fromPartial`.
 
 import { inspect } from 'node:util';
-import { type DeepPartial, Fault } from '../../../src/gen/peerster/v1alpha/network.js';
+import { type DeepPartial, type DelayFault, Fault } from '../../../src/gen/peerster/v1alpha/network.js';
 import { toDuration } from './durations.js';
 import { invalidRequestError } from './errors.js';
 import { rejectUnknownOptions, requireTimeout, toFiniteDuration, toUint64 } from './options.js';
@@ -68,15 +68,21 @@ export function burstLoss(
  * Returns a fault that delays each packet by `ms` milliseconds.
  *
  * @param options - If `maxDelay` is set, the delay is uniformly distributed between `ms` and `maxDelay` milliseconds.
+ *   If `jitter` is set instead, the delay is normally distributed with the mean `ms` and that standard deviation, and
+ *   negative samples count as 0.
  */
-export function delay(ms: number, { maxDelay, ...options }: LinkFaultOptions & { maxDelay?: number } = {}): Fault {
-  const distribution =
-    maxDelay === undefined
-      ? ({ $case: 'constant', value: toFiniteDuration('delay', ms) } as const)
-      : ({
-          $case: 'uniform',
-          value: { min: toFiniteDuration('delay', ms), max: toFiniteDuration('maxDelay', maxDelay) },
-        } as const);
+export function delay(
+  ms: number,
+  { maxDelay, jitter, ...options }: LinkFaultOptions & { maxDelay?: number; jitter?: number } = {},
+): Fault {
+  if (maxDelay !== undefined && jitter !== undefined)
+    throw invalidRequestError('the options maxDelay and jitter cannot be combined; pass only one');
+  const base = toFiniteDuration('delay', ms);
+  let distribution: DelayFault['distribution'] = { $case: 'constant', value: base };
+  if (maxDelay !== undefined)
+    distribution = { $case: 'uniform', value: { min: base, max: toFiniteDuration('maxDelay', maxDelay) } };
+  if (jitter !== undefined)
+    distribution = { $case: 'normal', value: { mean: base, jitter: toFiniteDuration('jitter', jitter) } };
   return linkFault({ $case: 'delay', value: { distribution } }, options);
 }
 

@@ -72,18 +72,29 @@ def delay(
     min_delay: Seconds,
     max_delay: Seconds | None = None,
     *,
+    jitter: Seconds | None = None,
     at: Nodes | None = None,
     between: tuple[Nodes, Nodes] | None = None,
 ) -> pb.Fault:
     """Returns a fault that delays packets.
 
     Args:
-        min_delay: Delay in seconds, or the lower bound if ``max_delay`` is set.
+        min_delay: Delay in seconds. It is the lower bound if ``max_delay`` is set, and the mean if ``jitter`` is set.
         max_delay: Upper bound of a uniformly distributed delay, in seconds.
+        jitter: Standard deviation of a normally distributed delay, in seconds. Negative samples count as 0, so
+            ``delay(0, jitter=0.1)`` leaves half of the packets on time.
         at: Restricts the fault to the links of these nodes. Defaults to all links.
         between: Restricts the fault to the links between two nodes or groups, in both directions.
+
+    Raises:
+        ValueError: Both ``max_delay`` and ``jitter`` are set.
     """
-    if max_delay is None:
+    if jitter is not None:
+        if max_delay is not None:
+            raise ValueError("max_delay and jitter cannot be combined: pass only one")
+        normal = pb.NormalDelay(mean=to.duration(min_delay, "delay"), jitter=to.duration(jitter, "jitter"))
+        kind = pb.DelayFault(normal=normal)
+    elif max_delay is None:
         kind = pb.DelayFault(constant=to.duration(min_delay, "delay"))
     else:
         kind = pb.DelayFault(
