@@ -72,6 +72,13 @@ def test_nodes_and_restarts_share_no_module_state(peerster_network: StartNetwork
     assert not {"replica", "helper", "late", "library", "library.nested"} & sys.modules.keys()
 
 
+def test_the_factory_passes_further_arguments_on(peerster_network: StartNetwork, tmp_path: Path) -> None:
+    write(tmp_path, {"store.py": "def start(_, disk, *, app): return disk, app"})
+    start, disk = load_application(tmp_path / "store.py", "start"), object()
+    with EventLoop(peerster_network(nodes=1)) as loop:
+        assert loop.start(lambda app: start(app, disk, app=7))["n1"] == (disk, 7)
+
+
 def test_a_file_that_replaces_another_with_the_same_size_and_time_is_loaded(
     peerster_network: StartNetwork, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -25,7 +25,7 @@ _lock = threading.RLock()
 """Held while an instance has its modules in ``sys.modules``, which the event loops of all threads share."""
 
 
-def load_application(source: str | os.PathLike[str], name: str) -> Callable[[Any], Any]:
+def load_application(source: str | os.PathLike[str], name: str) -> Callable[..., Any]:
     """Returns a factory for ``EventLoop.start`` that imports the application again at each start of each node.
 
     Applications run in the test's interpreter. If the test imports an application itself, all nodes therefore share its
@@ -40,7 +40,8 @@ def load_application(source: str | os.PathLike[str], name: str) -> Callable[[Any
     Args:
         source: Path of a ``.py`` file, or name of a module. Use a name such as ``"chat.replica"`` for a module with
             relative imports.
-        name: Name of the class or function in that module that takes an ``Application``.
+        name: Name of the class or function in that module that takes an ``Application``. The factory passes its
+            further arguments on.
 
     Raises:
         FileNotFoundError: The file does not exist.
@@ -49,6 +50,8 @@ def load_application(source: str | os.PathLike[str], name: str) -> Callable[[Any
 
     Example:
         counters = loop.start(peerster.load_application("counter.py", "Counter"))
+        start_store = peerster.load_application("store.py", "Store")
+        stores = loop.start(lambda app: start_store(app, disks[app.name]))
         tasks = loop.start(peerster.asyncio_application(peerster.load_application("bank", "main")))
     """
     module_name, directory = _locate(source)
@@ -56,14 +59,14 @@ def load_application(source: str | os.PathLike[str], name: str) -> Callable[[Any
     is_installed = directory.name in ("site-packages", "dist-packages")
     directories = dict.fromkeys([package, *([] if is_installed else _list_modules(directory))], str(directory))
 
-    def start(app: Any) -> Any:
+    def start(app: Any, /, *arguments: Any, **options: Any) -> Any:
         app._modules.claim(directories)
         try:
             module = importlib.import_module(module_name)
         except SystemExit as error:
             advice = 'move the code that starts the program under if __name__ == "__main__"'
             raise ImportError(f"{module_name} exited while it was being imported: {advice}") from error
-        return getattr(module, name)(app)
+        return getattr(module, name)(app, *arguments, **options)
 
     start.__qualname__ = name  # Names the application in error messages.
     return start
