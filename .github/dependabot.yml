@@ -20,6 +20,7 @@ updates:
       - /scripts/docs/clients/gomarkdoc
       - /studies/seed-search/raftkv
       - /test/fixtures/go-rapid
+      - /test/long/linearizability
     schedule: { interval: monthly }
     groups:
       gomod: { patterns: ["*"] }

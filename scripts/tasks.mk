@@ -4,7 +4,7 @@
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
 SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
-	sweep-resume checker-accuracy false-positives figures browsers scaling
+	sweep-resume checker-accuracy false-positives figures linearizability browsers scaling
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -100,6 +100,13 @@ verify-engines:
 ## ARGS: [--seeds=1000 | --seed=N] [--jobs=N]
 verify-figures: venv
 	@node test/long/figures.mjs $(ARGS)
+
+## Compares the Python client's linearizability checker with Porcupine on 20,000 generated histories.
+## Duration: 1 minute
+## Requires: Go and Python
+## ARGS: [--seeds=20000]
+verify-linearizability: venv
+	@PYTHONPATH=clients/python $(VENV)/bin/python test/long/linearizability/main.py $(ARGS)
 
 ## Checks the watches and the node lifecycle of every client against a model in 1,000 scenarios, or replays one.
 ## Duration: 40 minutes

@@ -64,7 +64,7 @@ check-python-types: venv
 check-go-style:
 	! gofmt -l bench clients examples studies test 2>&1 | sed 's/^/gofmt: /' | grep .
 	for module in bench/comparison clients/go clients/go/gossipnode examples/counter/go examples/grader examples/node \
-		examples/guestbook/go test/fixtures/go-node test/fixtures/go-rapid studies/seed-search/raftkv; \
+		examples/guestbook/go test/fixtures/go-node test/fixtures/go-rapid test/long/linearizability studies/seed-search/raftkv; \
 		do go vet -C $$module ./... || exit; done
 	go vet -C clients/go ../../test/clients/contract/runners/runner.go
 

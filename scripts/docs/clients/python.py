@@ -14,7 +14,7 @@ CONFIG = {
     "show_submodules": False,
     "summary": False,
 }
-MODULES = ["peerster.faults", "peerster.models", "peerster.enums", "peerster.testing"]
+MODULES = ["peerster.faults", "peerster.history", "peerster.models", "peerster.enums", "peerster.testing"]
 
 loader = griffe.GriffeLoader(
     search_paths=["clients/python/src"],

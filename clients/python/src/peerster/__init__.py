@@ -15,6 +15,7 @@ Example:
 from peerster import faults
 from peerster._asyncio_loop import asyncio_application
 from peerster._creation import ExternalProgram, ProgramLimits
+from peerster._hold import Hold
 from peerster._loading import load_application
 from peerster._queries import DownloadQuery, PrivateMessageQuery, RumorQuery
 from peerster.enums import (
@@ -42,6 +43,7 @@ from peerster.enums import (
     SyncMode,
 )
 from peerster.errors import ErrorReason, PeersterError
+from peerster.history import History, UndecidedError
 from peerster.models import (
     Member,
     MemberChange,
@@ -82,6 +84,8 @@ __all__ = [
     "ExternalProgram",
     "FaultKind",
     "GapReason",
+    "History",
+    "Hold",
     "Member",
     "MemberChange",
     "MemberChangeReason",
@@ -117,6 +121,7 @@ __all__ = [
     "StrategyName",
     "SyncMode",
     "Timer",
+    "UndecidedError",
     "Watch",
     "asyncio_application",
     "check_delivery",

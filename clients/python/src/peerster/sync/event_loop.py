@@ -32,6 +32,7 @@ from peerster import _requests as to
 from peerster._clock import monotonic_ns
 from peerster._environment import Environment, use_environment
 from peerster._fork import is_inherited, track
+from peerster._hold import HeldEvent, HeldEvents, Hold, find_sequence
 from peerster._loading import PrivateModules
 from peerster._log_capture import capture_logs, describe_exception, log_sink, to_log_line
 from peerster._requests import Nodes, Seconds
@@ -51,6 +52,7 @@ from peerster.sync._interrupts import run_with_checkpoints, uninterrupted
 from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, to_rpc_error, translate_errors
+from peerster.history import History, Model, register
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2
 from peerster.v1alpha import network_pb2 as pb
@@ -106,6 +108,8 @@ class Application:
         self._loop, self._task_id, self._started = loop, task_id, started
         self._subscriptions: dict[str, list[_Subscription]] = {}
         self._remaining: list[_Subscription] = []  # The handlers that have yet to receive the current event.
+        self._held = HeldEvents()
+        self._released: deque[Callable[[], object]] = deque()  # The calls of handlers that wait for a timer each.
         # The responses to earlier best-effort sends, by destination and kind of payload.
         self._accepted_sends: dict[tuple[str, str | None], node_pb2.SendMessageResponse] = {}
         # Releases the instance's resources, and returns an exception that the instance has not reported yet.
@@ -303,6 +307,8 @@ class EventLoop:
         self._source: NetworkSource | NodeSource | None = None
         self._factories: list[tuple[Callable[[Application], object], dict[str, Any]]] = []
         self._apps: dict[int, Application] = {}
+        self._holds: list[Hold] = []
+        self._are_epochs_ordered: bool | None = None  # None until the first message meets a hold.
         self._starting_count = 0
         self._suspended: dict[int, _Invocation] = {}
         self._invocation: _Invocation | None = None
@@ -408,6 +414,45 @@ class EventLoop:
     def call_every(self, interval: Seconds, callback: Callable[[], object]) -> Timer:
         """Like ``Application.call_every``, but independent of any node. To check an invariant, use ``run_until``."""
         return self._schedule(_nanoseconds("interval", interval), callback, None, repeats=True)
+
+    def hold(self, predicate: Callable[[str, Message], object]) -> Hold:
+        """Keeps the messages that arrive from now on from their applications, until the hold is released.
+
+        A hold never breaks an order that the nodes guarantee. The later broadcasts of an origin wait behind a held
+        broadcast, and its later reliable private messages wait behind a held private message. Only on an emulated
+        network without storage can the broadcasts after a restart overtake. ``on_caught_up`` waits for both kinds.
+
+        To drop messages, never release them. If a node stops, its held messages are discarded, and the predicate sees
+        the node's log again after the restart. The nodes are not affected, so they still store and forward the messages.
+
+        Args:
+            predicate: A function that takes the name of the receiving node and a ``Message``, and returns whether to
+                hold the message. It is called once for each message that has a handler, but not for gaps.
+
+        Example:
+            with loop.hold(lambda receiver, message: receiver == "n3" and message.origin == "n1"):
+                loop.run_for(5)
+        """
+        if not callable(predicate):
+            raise TypeError(f"invalid predicate {predicate!r}: must be a function of the receiver and the message")
+        self._holds.append(hold := Hold(predicate, self._end_hold))
+        return hold
+
+    def history(self, model: Model = register, *, initial: object = None) -> History:
+        """Returns an empty history, which records operations at the loop's times and checks their linearizability.
+
+        Args:
+            model: The sequential specification. ``model(state, name, *arguments)`` returns the next state and the
+                operation's result. Defaults to a register with ``get()``, ``put(value)`` and ``cas(old, new)``.
+            initial: The state of each key before its first operation.
+
+        Example:
+            history = loop.history()
+            stores["n1"].put("x", 7, on_done=history.begin("n1", "put", 7, key="x"))
+            loop.run_for(1)
+            history.check()
+        """
+        return History(lambda: self._clock() / SECOND_NS, model, initial)
 
     def time(self) -> float:
         """Returns the Unix time in seconds, like ``Application.time`` but without skew."""
@@ -539,7 +584,10 @@ class EventLoop:
         app = self._apps.get(task_id)
         subscription = None
         if app is not None and kind in app._subscriptions:
-            app._remaining = app._remaining or [each for each in app._subscriptions[kind] if _selects(each, event)]
+            if not app._remaining:
+                selected = [each for each in app._subscriptions[kind] if _selects(each, event)]
+                may_wait = selected and (self._holds or app._released) and kind in ("message", "caught_up")
+                app._remaining = [] if may_wait and self._try_hold(app, event, selected) else selected
             subscription = app._remaining.pop(0) if app._remaining else None
         if not (app and subscription and app._remaining):
             self._batch.popleft()
@@ -558,6 +606,49 @@ class EventLoop:
         elif kind == "stopped":
             self._abort(task_id)
             self._discard_instance(task_id)
+
+    def _try_hold(self, app: Application, event: pb.LoopEvent, subscriptions: list[_Subscription]) -> bool:
+        """Returns whether an event must wait, because of a hold or because released events precede it."""
+        message = convert(Message, event.message) if event.HasField("message") else None
+        held = HeldEvent(message, None, [], [])
+        for each in subscriptions:
+            held.calls.append((each.description, partial(each.handler, message) if message else each.handler))
+        if message is not None:
+            held.sequence = find_sequence(message, are_epochs_ordered=self._check_epoch_order(app))
+            if not _is_notice(event):
+                held.holds = [each for each in list(self._holds) if resolve(each._predicate(app.name, message))]
+        if app._held.try_add(held):
+            self._trace_hold(app, "holds", held)
+        elif app._released:
+            self._schedule_released(app, held)
+        else:
+            return False
+        return True
+
+    def _check_epoch_order(self, app: Application) -> bool:
+        """Returns whether an origin may have storage, which keeps its broadcasts in order across restarts."""
+        if self._are_epochs_ordered is None:  # In an emulated network, either all nodes have storage or none has.
+            self._are_epochs_ordered = self._virtual_start is None or (app.node.info()).storage is not None
+        return self._are_epochs_ordered
+
+    def _end_hold(self, hold: Hold) -> None:
+        self._holds.remove(hold)
+        for app in self._apps.values():
+            for held in app._held.take_released():
+                self._trace_hold(app, "releases", held)
+                self._schedule_released(app, held)
+
+    def _schedule_released(self, app: Application, held: HeldEvent) -> None:
+        """Runs the handlers as timers. The queue keeps their order even if the estimate of a real clock steps back."""
+        for description, call in held.calls:
+            app._released.append(call)
+            app.call_later(0, lambda: app._released.popleft()())._request.handler = description
+
+    def _trace_hold(self, app: Application, action: str, held: HeldEvent) -> None:
+        """Adds a log line, because the trace records a delivery as soon as the node has the message."""
+        if self._methods and held.message:
+            text = f"the test {action} a message from {held.message.origin}: {held.message.text[:100]}"
+            self._add_output(pb.HandlerOutput(task_id=app._task_id, log=pb.LogLine(level="INFO", text=text)))
 
     def _start_instance(self, task_id: int, started: pb.ApplicationStarted) -> None:
         factory, instances = self._factories[started.factory_id]
@@ -781,8 +872,11 @@ def _is_met(result: object) -> bool:
 
 
 def _selects(subscription: _Subscription, event: pb.LoopEvent) -> bool:
-    is_notice = event.message.HasField("gap") or event.message.kind == node_pb2.MESSAGE_KIND_TRUNCATED
-    return is_notice or subscription.topic in (None, event.message.topic)
+    return _is_notice(event) or subscription.topic in (None, event.message.topic)
+
+
+def _is_notice(event: pb.LoopEvent) -> bool:
+    return event.message.HasField("gap") or event.message.kind == node_pb2.MESSAGE_KIND_TRUNCATED
 
 
 def _describe(role: str, function: Any, app: Application | None) -> str:

@@ -1,0 +1,123 @@
+"""Tests the linearizability checker. `make verify CHECK=linearizability` also compares it with Porcupine."""
+
+from collections import Counter
+from dataclasses import replace
+from math import inf
+from typing import Any
+
+import pytest
+
+from peerster import EventLoop, History, UndecidedError
+from peerster.history import _Operation, register
+from peerster.testing import StartNetwork
+
+from .histories import generate_history, is_linearizable
+
+
+def has_order(operations: list[_Operation], state: Any = None) -> bool:
+    """Tries every order of the finished operations and of any subset of the others."""
+    first_end = min((each.end for each in operations), default=inf)
+    for operation in operations:
+        if operation.start < first_end < inf:
+            next_state, result = register(state, operation.name, *operation.arguments)
+            others = [each for each in operations if each is not operation]
+            if (operation.end == inf or result == operation.result) and has_order(others, next_state):
+                return True
+    return first_end == inf
+
+
+def test_verdicts_and_explanations_agree_with_brute_force() -> None:
+    verdicts: Counter[bool] = Counter()
+    for seed in range(500):
+        history = generate_history(seed, max_events=20)
+        operations = history._operations[None]
+        assert (verdict := is_linearizable(history)) == has_order(operations), seed
+        verdicts[verdict] += 1
+        if culprit := history._find_culprit(operations, 10**6):
+            shown = history._explain(operations, culprit)
+            assert not has_order([each if each in shown else replace(each, end=inf) for each in operations]), seed
+    assert min(verdicts[True], verdicts[False]) > 50
+
+
+def test_a_violation_shows_only_the_conflicting_operations_at_network_times(create_network: StartNetwork) -> None:
+    with EventLoop(create_network(nodes=1)) as loop:
+        history = loop.history()
+        for value in range(20):
+            history.begin("n1", "put", value, key="x")()
+        history.begin("n1", "put", "other", key="y")()
+        loop.run_for(1)
+        history.begin("n1", "put", "new", key="x")
+        for client, result in ("n2", "new"), ("n3", 19):
+            history.check()
+            end = history.begin(client, "get", key="x")
+            loop.run_for(0.25)
+            end(result)
+    with pytest.raises(AssertionError) as failure:
+        history.check()
+    assert str(failure.value).splitlines() == [
+        "not linearizable",
+        "no order explains these operations on the key 'x':",
+        "0.000 to 0.000 s  n1  put(19) returned None",
+        "1.000 s, unfinished  n1  put('new')",
+        "1.000 to 1.250 s  n2  get() returned 'new'",
+        "1.250 to 1.500 s  n3  get() returned 19",
+    ]
+
+
+def queue(items: list[int], name: str, *arguments: int) -> tuple[list[int], int | None]:
+    """A model that modifies its state."""
+    if name == "pop":
+        return items, items.pop(0) if items else None
+    items.extend(arguments)
+    return items, None
+
+
+@pytest.mark.parametrize(
+    ("popped", "verdict"), [([2, 1, None], True), ([1, 2], True), ([2, 2], False), ([None], False)]
+)
+def test_a_model_can_modify_a_list(popped: list[int | None], verdict: bool) -> None:
+    history = History(lambda: 0, queue, [])
+    for end in [history.begin("a", "push", 1), history.begin("b", "push", 2)]:
+        end()
+    for result in popped:
+        history.begin("c", "pop")(result)
+    assert is_linearizable(history) == verdict
+
+
+def test_values_are_recorded_as_they_were() -> None:
+    history, value = History(lambda: 0), [1]
+    history.begin("a", "put", value)()
+    value.append(2)
+    history.begin("a", "get")(result := [1])
+    result.append(3)
+    history.check()
+
+
+def test_unfinished_writes_that_are_never_read_do_not_exhaust_the_search() -> None:
+    history = History(lambda: 0)
+    for value in range(100):
+        history.begin("a", "put", value)
+    history.begin("b", "get")("never written")
+    assert not is_linearizable(history)
+
+
+def test_a_hard_key_is_undecided_and_hides_no_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("peerster.history._STEP_LIMITS", (100, 1000))
+    history = History(lambda: 0)
+    for end in [history.begin("a", "put", value, key="hard") for value in range(20)]:
+        end()
+    history.begin("a", "get", key="hard")("never written")
+    with pytest.raises(UndecidedError, match="undecided whether the operations on the key 'hard'"):
+        history.check()
+    history.begin("a", "get", key="easy")("never written")
+    with pytest.raises(AssertionError, match="on the key 'easy'"):
+        history.check()
+
+
+def test_misuse_is_reported_at_once() -> None:
+    history = History(lambda: 0)
+    with pytest.raises(ValueError, match=r"no operation put\('x', 1\).*key="):
+        history.begin("a", "put", "x", 1)
+    (end := history.begin("a", "get"))()
+    with pytest.raises(AssertionError, match="returned twice"):
+        end()

@@ -1,0 +1,5 @@
+module github.com/peerster/peerster/test/long/linearizability
+
+go 1.27.0
+
+require github.com/anishathalye/porcupine v1.3.1
