@@ -20,7 +20,6 @@ test("peerster status shows a standalone node's addresses, uptime, storage and d
   const output = await status();
   expect(output).toContain(`Gossip address:  ${info.gossipAddress}\nAPI address:     ${info.uiAddress}\n`);
   expect(output).toContain(`${directory} (sync mode: always)`);
-  expect(output).toMatch(/^Version: +[\d.]+\nCommit: +([0-9a-f]{40}(-dirty)?|-)$/m);
   expect(output).toMatch(/^Uptime: +\d+ s$/m);
   expect(output).toMatch(/^Peers: +0\nRoutes: +0\nMessages: +0$/m);
 

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest';
-import manifest from '../../../package.json' with { type: 'json' };
+import { VERSION } from '../../../src/version.js';
 import { PROGRAM } from '../../support/build.js';
 import { readExposition } from '../../support/exposition.js';
 import { runCommand } from '../../support/run-command.js';
@@ -127,8 +127,8 @@ describe('the startup log line', () => {
     async (flags) => {
       const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
       const { gossipAddress, uiAddress, webUrl } = node.info;
-      expect(node.stderr.replace(/^\S+Z /, '').replace(/ commit=\S+\)/, ')')).toBe(
-        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} mode=default strategy=tree version=${manifest.version})\n`,
+      expect(node.stderr.replace(/^\S+Z /, '')).toBe(
+        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} mode=default strategy=tree version=${VERSION})\n`,
       );
       expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
     },
@@ -137,13 +137,8 @@ describe('the startup log line', () => {
   test('the startup log line is a JSON object with -log-format=json', async () => {
     const node = await programs.localNode('-name=alice', '-log-format=json', '--course');
     const { gossipAddress, uiAddress } = node.info;
-    const { commit, ...fields } = JSON.parse(node.stderr);
-    // A build outside a Git clone has no commit.
-    const printed = execFileSync(process.execPath, [PROGRAM, '--version'], { encoding: 'utf8' });
-    expect(commit).toBe(/commit (.*)\)/.exec(printed)?.[1]);
-    expect(fields).toEqual({
+    expect(JSON.parse(node.stderr)).toEqual({
       ...COMMON,
-      version: manifest.version,
       level: 'info',
       node: 'alice',
       message: 'node started',
@@ -151,7 +146,22 @@ describe('the startup log line', () => {
       uiAddress,
       mode: 'course',
       strategy: 'mongering',
+      version: VERSION,
     });
+  });
+
+  test('the startup log line and peerster status show the version and the commit that --version prints', async () => {
+    const printed = execFileSync(process.execPath, [PROGRAM, '--version'], { encoding: 'utf8' });
+    // A build outside a Git clone has no commit.
+    const [, version, commit] = /^(\S+)(?: \(commit (.*)\))?/.exec(printed) ?? [];
+    const flags = ['--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready', '--log-format=json'];
+    const node = programs.run(PROGRAM, ['node', ...flags]);
+    const { uiAddress } = await node.ready();
+    await node.until(({ stderr }) => stderr.endsWith('\n'));
+    const logged = JSON.parse(node.stderr);
+    expect([logged.version, logged.commit]).toEqual([version, commit]);
+    const { lines } = await runCommand('status', '--address', uiAddress);
+    expect(lines.join('\n')).toContain(`Version:         ${version}\nCommit:          ${commit ?? '-'}\n`);
   });
 
   test.each(['warn', 'error'])('-log-level=%s suppresses the startup log line', async (level) => {
