@@ -173,22 +173,21 @@ describe('parseGraph with an edge list', () => {
   });
 
   test.each([
-    [
-      'person1,person2\nann,bob',
-      ['person1-person2', 'ann-bob'],
-      'the first line, "person1,person2", is treated as a link',
-    ],
-    ['n1 n2\nn3 n4\nn4 n5', ['n1-n2', 'n3-n4', 'n4-n5'], undefined],
-    ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4', ['10.0.0.1-10.0.0.2', '10.0.0.3-10.0.0.4'], undefined],
-    ['a b\nc', ['a-b'], undefined],
-  ])(
-    "parseGraph adds a note about an edge list's first line only if that line might be a header: %j",
-    (text, links, note) => {
-      const { notes, ...graph } = read(text);
-      expect(graph).toMatchObject({ links });
-      expect(notes.map((each) => each.slice(0, note?.length))).toEqual(note === undefined ? [] : [note]);
-    },
-  );
+    ['person1,person2\nann,bob', ['the first line, "person1,person2", is treated as a link', 'the last line']],
+    ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4\n10.0.0.4,10.0.0.5', ['the first line']],
+    ['ann bob\nbob eve\nTotal 2', ['the last line, "Total 2", is treated as a link']],
+    ['source,target\nann,bob\nbob,eve\nSumme,2', ['the last line, "Summe,2", is treated as a link']],
+    ['source,target\n1,2\n2,3\nTotal,2', ['the last line']],
+    ['source,target\nnode1,node2\nnode3,node4\nnode4,node5', []],
+    ['source,target\nsource1,target1\nsource1,target2', []],
+    ['node1,node2\nann,bob\nbob,eve', []],
+    ['n1 n2\nn2 n3', []],
+    ['1 2\n2 3\n3 4\n4 1', []],
+    ['3 0\n0 1\n1 2\n2 3', []],
+    ['a b\nc', []],
+  ])('parseGraph adds a note about the first or the last link of %j only if it may be something else', (text, notes) => {
+    expect(read(text).notes).toEqual(notes.map((note) => expect.stringContaining(note)));
+  });
 
   test.each([
     ['# north\n1 2\n# south\n2 4', []],
@@ -213,6 +212,11 @@ describe('parseGraph with an edge list', () => {
     ['Campus backbone\na b\nb c', 'line 1: "Campus backbone" may be a title or a header'],
     ['Network 1\n1 2\n2 3', 'line 1: "Network 1" may be a title or a header'],
     ['3\n2\n0 1\n1 2', 'line 1: "3" may be a title or a header'],
+    ['node1 node2\nnode3 node4\nnode4 node5', 'line 1: "node1 node2" may be a header or a link'],
+    ['user1,user2\nuser17,user22\nuser22,user30', 'line 1: "user1,user2" may be a header or a link'],
+    ['3 2\n0 15 20\n1 50 60\n2 70 35\n0 1 53\n1 2 32', 'line 1: "3 2" looks like a node count and a link count'],
+    ['2 3\n0 1 53\n1 2 32', 'looks like a node count and a link count'],
+    ['3 3 2\n1 2 7\n2 3 9', 'looks like a node count and a link count'],
     ['a,b\nsource,target\nb,c', 'line 1: "a,b" names a node, but precedes the header'],
     ['# 1\n2 3\n# 2\n3 4', 'unsupported file format: LGL'],
     ['4 3\n3 2\n2 1\n1 4', 'line 1: "4 3" looks like a node count and a link count'],
@@ -455,4 +459,10 @@ test('a GraphML node inside another node is rejected', () => {
 test('an adjacency list with 50,000 lines is parsed before the test times out', { tags: ['slow'] }, () => {
   const lines = Array.from({ length: 50_000 }, (_, at) => `n${at}: n${at + 1}`);
   expect(read(lines.join('\n')).links).toHaveLength(50_000);
+});
+
+test('parseGraph decodes the named and numeric entities in GML labels', () => {
+  const labels = ['Z&uuml;rich', 'Gen&#xE8;ve', 'K&#246;ln', 'AT&T &copy &nothing;'];
+  const nodes = labels.map((label, at) => `node [ id ${at} label "${label}" ]`);
+  expect(read(`graph [ ${nodes.join(' ')} ]`).names).toEqual(['Zürich', 'Genève', 'Köln', 'AT&T &copy &nothing;']);
 });

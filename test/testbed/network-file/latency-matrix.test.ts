@@ -52,10 +52,23 @@ test('parseLatencyMatrix skips a footer and an empty column, but keeps a node wi
 });
 
 test.each([
+  [',a,b\na,0,5\nb,5,0\nMittelwert,5,5', 'rows without a column are treated as nodes: "Mittelwert"'],
+  [',a,b,max\na,0,5,5\nb,5,0,5', 'columns without a row are treated as nodes: "max"'],
+  ['Round trip times\n0 1 2\n1 0 3\n2 3 0', 'line 1, "Round trip times", is treated as the node names'],
+  [',10,35\n10,,5\n35,5,', 'line 1, ",10,35", is treated as latencies; start it with "node"'],
+  [',10,35\n10,0,5\n35,5,0', 'line 1, ",10,35", is treated as node names; start it with 0'],
+  ['node,10,35\n10,,5\n35,5,', undefined],
+  ['0,10,35\n10,,5\n35,5,', undefined],
+  [',0,1\n0,0,5\n1,5,0', undefined],
+  [',a,b\na,,5\nb,5,', undefined],
+])('parseLatencyMatrix states its reading of %j only if there is another reading', (text, note) => {
+  expect(read(text).notes).toEqual(note === undefined ? [] : [expect.stringContaining(note)]);
+});
+
+test.each([
   ['0\n5 0\n7 9 0', 'line 1: expected 3 values'],
   [',a,b\nc,0,5\nd,5,0', 'no row has the name of a column'],
-  [',a,b\na,0,5\nb,5,0\nTotal,5,5', '"Total" is not a node'],
-  [',a,b,max\na,0,5,5\nb,5,0,5', '"max" is not a node'],
+  [',a,b,Total\na,0,5,5\nb,5,0,5\nTotal,5,5,10', '"Total" is not a node'],
   ['RTT,\n0,5\n5,0', 'line 1: "RTT," may be a title'],
   [';a;b\na;0;1.200\nb;10,5;0', 'line 2: "a;0;1.200" has a point in a number, but the file has decimal commas'],
   ['a a\n0 5\n5 0', 'duplicate node name "a"'],

@@ -21,7 +21,7 @@ import {
   trimTable,
   withDecimalPoint,
 } from '../text-rows.js';
-import { checkHeaderlessList, isAdjacencyList } from './headerless-lists.js';
+import { checkHeaderlessList, checkNumberedHeader, isAdjacencyList } from './headerless-lists.js';
 import { countLines, GraphBuilder, isLinkAttribute, type NamedGraph } from './named-graph.js';
 
 const FIRST_END = /^(?:source|from|src)(?: ?node)?(?: ?id)?$|^node ?[1a]$/;
@@ -73,6 +73,7 @@ function buildGraph(
   addNote: AddNote,
 ): NamedGraph {
   checkNames(rows);
+  noteFooter(rows, addNote);
   const builder = new GraphBuilder();
   for (const [at, { line, fields }] of rows.entries()) {
     const [node = '', ...neighbors] = fields;
@@ -80,6 +81,17 @@ function buildGraph(
     for (const neighbor of neighbors) builder.link([node, neighbor], line, attributesAt(at));
   }
   return runToCompletion(builder.build(addNote));
+}
+
+/** Adds a note if the last link may be a footer such as `Total,2`, whose number can also be the name of a node. */
+function noteFooter(rows: readonly TextRow[], addNote: AddNote): void {
+  const last = rows.at(-1);
+  if (last?.fields.length !== 2 || rows.length === 1) return;
+  const others = rows.slice(0, -1);
+  const isKnown = (name: string): boolean => others.some(({ fields }) => fields.includes(name));
+  const isOnlyWord = !isNumber(last.fields[0]) && others.every(({ fields }) => fields.every(isNumber));
+  if (isOnlyWord || !last.fields.some(isKnown))
+    addNote(`the last line, ${quoteInput(last.text)}, is treated as a link; start it with "# " if it is a footer`);
 }
 
 function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGraph {
@@ -166,12 +178,13 @@ function findHeader(rows: readonly TextRow[], addNote: AddNote): number {
   if (header === undefined) return -1;
   const ends = findEnds(header);
   const below = rows.slice(index + 1);
-  const namesIn = ({ fields }: TextRow): readonly (string | undefined)[] => ends.map((column) => fields[column]);
+  const namesIn = ({ fields }: TextRow): readonly string[] => ends.map((column) => fields[column] ?? '');
   const names = new Set(rows.filter(({ text }) => text !== header.text).flatMap(namesIn));
   const isHeading = (field: string, column: number): boolean =>
     isLinkAttribute(field) || (!isNumber(field) && below.every(({ fields }) => isNumber(fields[column])));
   // Nodes can be named "source" or "node1", in which case only the other columns identify a header.
-  if (namesIn(header).some((name) => names.has(name)) && !header.fields.some(isHeading)) {
+  const mayBeLink = !header.fields.some(isHeading);
+  if (mayBeLink && namesIn(header).some((name) => names.has(name))) {
     if (index === 0 && !/^node/i.test(header.text))
       addNote(
         `the first line, ${quoteInput(header.text)}, is treated as a link because it names a node; remove it if it is a header`,
@@ -179,6 +192,7 @@ function findHeader(rows: readonly TextRow[], addNote: AddNote): number {
     return -1;
   }
   const nodes = new Set(below.flatMap(namesIn));
+  if (mayBeLink) checkNumberedHeader(header, namesIn(header), nodes);
   const link = rows.slice(0, index).find((row) => namesIn(row).some((name) => name && nodes.has(name)));
   if (link !== undefined) throw rowError(link, 'names a node, but precedes the header; move the header to the top');
   return index;

@@ -1,5 +1,6 @@
 // A parser for the Graph Modeling Language (GML), as NetworkX, igraph and the Internet Topology Zoo write it.
 
+import { decodeHTMLStrict } from 'entities/decode';
 import { quoteInput } from '../../../text/format.js';
 import type { AddNote } from '../../scenario/checks/problem.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
@@ -7,9 +8,6 @@ import { lineError } from '../text-rows.js';
 import { GraphBuilder, isLinkAttribute, LABEL_ATTRIBUTES, type NamedGraph } from './named-graph.js';
 
 const TOKEN = /\s+|#[^\r\n]*|"([^"]*)"|\[|\]|[^\s[\]"]+/y;
-const ENTITIES: ReadonlyMap<string, string> = new Map(
-  Object.entries({ amp: '&', quot: '"', apos: "'", lt: '<', gt: '>' }),
-);
 
 /**
  * Parses a graph in the Graph Modeling Language (Himsolt 1996). Nodes are named after their labels or IDs. Edges are
@@ -54,7 +52,7 @@ class GmlReader {
     if (token === '[') this.begin(key.toLowerCase(), line);
     else if (this.open.length === 1) this.builder.isDirected ||= key === 'directed' && token === '1';
     else if (this.open.length === 2)
-      this.setAttribute(key, quoted === undefined ? token : decodeEntities(quoted), line);
+      this.setAttribute(key, quoted === undefined ? token : decodeHTMLStrict(quoted), line);
   }
 
   private setAttribute(key: string, value: string, line: number): void {
@@ -93,15 +91,4 @@ class GmlReader {
     if (list === 'node') this.builder.declare(take('id'), from, attributes);
     if (list === 'edge') this.builder.link([take('source'), take('target')], from, attributes);
   }
-}
-
-function decodeEntities(text: string): string {
-  return text.replaceAll(
-    /&(?:#(\d{1,7}|x[\dA-Fa-f]{1,6})|(\w+));/g,
-    (whole, code: string | undefined, name: string | undefined) => {
-      if (name !== undefined) return ENTITIES.get(name) ?? whole;
-      const codePoint = Number(`0${code}`); // `0x41` is hexadecimal.
-      return codePoint <= 0x10ffff ? String.fromCodePoint(codePoint) : whole;
-    },
-  );
 }

@@ -27,7 +27,7 @@ export function checkHeaderlessList(rows: readonly TextRow[], addNote: AddNote):
   if (hasCounts(first, others))
     throw rowError(
       first,
-      `looks like a node count and a link count; remove the line or, if it is a link, ${HEADER_ADVICE}`,
+      `looks like a node count and a link count; remove the line and any lines that describe nodes or, if it is a link, ${HEADER_ADVICE}`,
     );
   const measured = rows.find(({ fields }) =>
     fields.slice(0, 2).some((name) => name.includes('.') && Math.abs(Number(name) % 1) > 0),
@@ -81,7 +81,7 @@ function isContactList(rows: readonly TextRow[]): boolean {
   return times.size > 1 && countIn(others) > 2 * countIn(times);
 }
 
-/** Reports whether the first row counts the nodes and the links below it, as in textbooks and in the METIS format. */
+/** Reports whether the first row counts the nodes and the links below it, as in textbooks, METIS and Inet. */
 function hasCounts({ fields }: TextRow, others: readonly TextRow[]): boolean {
   const [nodes = 0, links = 0, format = 0] = fields.map(Number);
   const values = others.flatMap((row) => row.fields);
@@ -89,8 +89,20 @@ function hasCounts({ fields }: TextRow, others: readonly TextRow[]): boolean {
   const metisValueCount = (format % 10 === 1 ? 4 : 2) * links + (format >= 10 ? nodes : 0);
   const isMetis = /^[01]{1,3}$/.test(`${format}`) && others.length === nodes && values.length === metisValueCount;
   if (isMetis && values.every(isNumber)) return true;
-  const isNode = (name: string): boolean => isNumber(name) && Number(name) <= nodes;
-  return fields.length === 2 && others.length === links && others.every((row) => row.fields.slice(0, 2).every(isNode));
+  const fit = (rows: readonly TextRow[], nodeCount: number, linkCount: number): boolean =>
+    rows.length === linkCount &&
+    rows.every((row) => row.fields.slice(0, 2).every((name) => isNumber(name) && Number(name) <= nodeCount));
+  const differInWidth = (rows: readonly TextRow[]): boolean => rows.every((row) => row.fields.length !== fields.length);
+  if (links === 0 || others.length === 0 || !fields.every((field) => /^\d+$/.test(field))) return false;
+  // A sparse matrix starts with its numbers of rows, columns and entries.
+  if (fields.length === 3) return nodes === links && fit(others, nodes, format);
+  return (
+    fields.length === 2 &&
+    (fit(others, nodes, links) ||
+      (differInWidth(others) && fit(others, links, nodes)) ||
+      // Inet lists the positions of the nodes before the links.
+      (differInWidth(others.slice(0, nodes)) && fit(others.slice(nodes), nodes, links)))
+  );
 }
 
 /** Throws if the rows look like an adjacency list written as `a:b,c`. Other colons can be part of an address. */
@@ -107,8 +119,7 @@ function checkColons(rows: readonly TextRow[]): void {
 
 /**
  * Throws if the list may start with a title, a count or a header in other words. Such a row shares no name with the
- * other rows, or is like `Network 1` above numbered nodes. Digits within names are ignored, so that `n1 n2` above
- * `n3 n4` counts as a link.
+ * other rows, or is like `Network 1` above numbered nodes.
  */
 function checkFirstRows(rows: readonly TextRow[], addNote: AddNote): void {
   const [first, ...others] = rows as [TextRow, ...TextRow[]];
@@ -125,14 +136,36 @@ function checkFirstRows(rows: readonly TextRow[], addNote: AddNote): void {
     !isNumber(field) && links.every(({ fields }) => isNumber(fields[column]));
   const error = rowError(first, `may be a title or a header; start it with "# " to skip it, or ${HEADER_ADVICE}`);
   if (first.fields.length === 1 || first.fields.some(isHeading)) throw error;
-  const stemOf = (name: string): string => name.replaceAll(/\d+/g, '');
+  const allNames = new Set(others.flatMap(({ fields }) => fields));
   const stems = new Set([...names].map(stemOf));
-  if (ends.some((name) => stems.has(stemOf(name)))) return;
-  if (names.size < 2 * links.length || first.fields.length !== links[0]?.fields.length) throw error;
-  // The other links share no nodes either, so this line does not stand out.
+  const isLikeLink = ends.some((name) => stems.has(stemOf(name)));
+  if (isLikeLink && (ends.some((name) => allNames.has(name) && !isNumber(name)) || first.fields.slice(2).some(isNumber)))
+    return;
+  checkNumberedHeader(first, ends, names);
+  // If the other links share no nodes either, this line does not stand out.
+  if (!isLikeLink && (names.size < 2 * links.length || first.fields.length !== links[0]?.fields.length)) throw error;
   addNote(
     `the first line, ${quoteInput(first.text)}, is treated as a link; start it with "# " if it is a title or a header`,
   );
+}
+
+/**
+ * Throws INVALID_REQUEST if a row such as `user1,user2` above `user17,user22` may be a header or a link.
+ *
+ * @param ends The two names in the row, which appear in no other row.
+ * @param names The node names in the other rows.
+ */
+export function checkNumberedHeader(row: TextRow, ends: readonly string[], names: Iterable<string>): void {
+  const stems = new Set([...names].map(stemOf));
+  if (ends.every((name) => /\p{L}/u.test(name) && /\d/.test(name) && stems.has(stemOf(name))))
+    throw rowError(
+      row,
+      `may be a header or a link; if it is a header, rename these columns to "source" and "target"; if it is a link, ${HEADER_ADVICE}`,
+    );
+}
+
+function stemOf(name: string): string {
+  return name.replaceAll(/\d+/g, '');
 }
 
 /**

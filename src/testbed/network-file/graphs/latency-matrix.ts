@@ -69,6 +69,13 @@ export function parseLatencyMatrix(text: string, { values, unit }: MatrixFormat,
   const remarks = new Set(names.filter(isRemark));
   if (remarks.size > 0) addNote(`skipped rows or columns without latencies: ${quoteInput([...remarks].join(', '))}`);
   const nodes = names.filter((name) => !remarks.has(name));
+  // A row of means looks like a node that was measured only in one direction.
+  for (const [subject, lone] of [
+    ['rows without a column', nodes.slice(columnNames.filter((name) => !remarks.has(name)).length)],
+    ['columns without a row', nodes.filter((name) => !rowOf.has(name))],
+  ] as const)
+    if (lone.length > 0)
+      addNote(`${subject} are treated as nodes: ${quoteInput(lone.join(', '))}; remove any that summarize the others`);
   const pairCount = (nodes.length * (nodes.length - 1)) / 2;
   if (described.length < pairCount)
     addNote(`${pairCount - described.length} of ${pairCount} pairs have no positive latency and are not linked`);
@@ -113,11 +120,25 @@ function readMatrix(text: string, addNote: AddNote): Matrix {
     );
   if (header !== undefined) checkNames(columnNames, () => header);
   if (rowNames !== undefined) checkNames(rowNames, (at) => rows[at] as TextRow);
+  if (header !== undefined && rowNames === undefined)
+    addNote(
+      `line ${header.line}, ${quoteInput(header.text)}, is treated as the node names; start it with "# " if it is a title`,
+    );
+  if (isBare) noteEmptyCorner(raw, header !== undefined, addNote);
   const columnOf = new Map(columnNames.map((name, at) => [name, at]));
   const latencies = rows.map((row, at) =>
     readLatencies(row, start, columnNames.length, rowNames === undefined ? at : columnOf.get(rowNames[at] as string)),
   );
   return { rowNames: rowNames ?? columnNames, columnNames, latencies };
+}
+
+/** Adds a note if the first row and column of a square of numbers may be names, or latencies beside an empty diagonal. */
+function noteEmptyCorner([first, ...others]: readonly TextRow[], hasNames: boolean, addNote: AddNote): void {
+  if (first?.fields[0] !== '' || others.length < 2) return;
+  const edge = [...first.fields.slice(1), ...others.map(({ fields }) => fields[0])];
+  if (!edge.every((cell) => Number(cell) > 0)) return;
+  const [reading, remedy] = hasNames ? ['node names', '0 for latencies'] : ['latencies', '"node" for node names'];
+  addNote(`line ${first.line}, ${quoteInput(first.text)}, is treated as ${reading}; start it with ${remedy}`);
 }
 
 /** Throws INVALID_REQUEST if a matrix without names starts with text, which may be a title or a name. */
@@ -184,7 +205,7 @@ function checkNames(names: readonly string[], rowAt: (index: number) => TextRow)
 
 /**
  * Returns the column names, spelled as the matching rows are if they differ only in letter case or punctuation. Throws
- * INVALID_REQUEST if no name matches, or if a row or a column summarizes the others.
+ * INVALID_REQUEST if no name matches, or if a row and a column summarize the others.
  */
 function matchNames(columnNames: readonly string[], rowNames: readonly string[]): readonly string[] {
   const [withRow, withColumn] = [new Set(rowNames), new Set(columnNames)];
@@ -193,12 +214,11 @@ function matchNames(columnNames: readonly string[], rowNames: readonly string[])
   const names = columnNames.map((name) => (withRow.has(name) ? name : (unmatched.get(simplify(name)) ?? name)));
   if (!names.some((name) => withRow.has(name)))
     throw invalidRequest('no row has the name of a column; rows and columns are matched by name');
-  // Min and Max are also the names of people, whose nodes have both a row and a column.
-  const isSummary = (name: string): boolean =>
-    /^(?:(?:grand )?total|all|sum|mean|average|avg|median|std|minimum|maximum)$/i.test(name) ||
-    (/^m(?:in|ax)$/i.test(name) && !(withRow.has(name) && names.includes(name)));
-  const summary = [...names, ...rowNames].find(isSummary);
-  if (summary !== undefined) throw invalidRequest(`${quoteInput(summary)} is not a node; remove this row or column`);
+  // A pivot table has its totals in both directions, so they look like any other node and would get no note.
+  const summary = names.find(
+    (name) => withRow.has(name) && /^(?:(?:grand )?total|all|sum|mean|average|avg|median)$/i.test(name),
+  );
+  if (summary !== undefined) throw invalidRequest(`${quoteInput(summary)} is not a node; remove its row and its column`);
   return names;
 }
 
