@@ -187,6 +187,9 @@ If a line can be split in several ways, as \`Perth,AU Darwin,AU 7\` can, the sep
 reading whose weights are numbers, and then the reading in which links share nodes. A file that remains ambiguous is refused.
 \`peerster network check\` prints the first link as it was read.
 
+A first row is refused if it counts the rows below, or if it may be a header or a link, as \`user1,user2\` above \`user17,user22\` may.
+The header \`source,target\` settles both. If a footer or a title may have become nodes, \`check\` and \`run\` print a note on standard error.
+
 A latency matrix is read only if you state what its numbers mean: \`{ file: rtt.txt, matrix: { values: roundTrip, unit: ms } }\`.
 \`values\` is \`oneWay\` or \`roundTrip\`, and \`unit\` is \`us\`, \`ms\` or \`s\`. Node names can be in the first row, the first column or both, and
 default to \`n1\`, \`n2\` and so on. With both, rows match columns by name, and a node may have only a row or only a column. Otherwise, the matrix must be square. Each measured pair becomes a link whose delay is the mean of the two directions. A

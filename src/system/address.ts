@@ -63,6 +63,7 @@ export function invalidAddress(text: string, reason: string): PeersterError {
 function split(text: string): [host: string, port: string] {
   if (/[\s\p{Cc}]/u.test(text)) throw invalidAddress(text, 'must not contain whitespace or control characters');
   if (text.includes('://')) throw invalidAddress(text, 'must be host:port, not a URL');
+  if (text.includes(',')) throw invalidAddress(text, 'must be a single address, not a list');
   if (text.startsWith('[')) return splitBracketed(text);
   const colon = text.lastIndexOf(':');
   if (colon < 0) throw invalidAddress(text, missingPart(text));

@@ -1,6 +1,7 @@
 // Limits on the files and other input that users and callers supply. The limits on a running node's memory are in
 // src/core/protocol/limits.ts.
 
+import { MAX_CLUSTER_NODE_NAME_BYTES } from '../core/protocol/epoch.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import { formatBytes, formatCount } from './format.js';
@@ -87,7 +88,8 @@ export const INPUT_LIMITS = {
   request: { subject: 'an API request', max: LIMITS.requestBytes, unit: 'byte' },
   sharedFile: { subject: 'a shared file', max: LIMITS.fileBytes, unit: 'byte', remedy: 'split it into smaller files' },
   tags: { subject: 'the tags of a member', max: LIMITS.tagBytes, unit: 'byte' },
-  nodeName: { subject: 'a node name', max: LIMITS.nameBytes, unit: 'byte', remedy: 'check the name' },
+  defaultModeName: { subject: 'a node name in the default mode', max: MAX_CLUSTER_NODE_NAME_BYTES, unit: 'byte' },
+  nodeName: { subject: 'a node name in any mode', max: LIMITS.nameBytes, unit: 'byte', remedy: 'check the name' },
   batchMessages: { subject: 'a BatchSendMessages request', max: LIMITS.sendBatchMessages, unit: 'message' },
   searchKeywords: { subject: 'a search', max: LIMITS.searchKeywords, unit: 'keyword' },
   // Each address can cost a DNS lookup.

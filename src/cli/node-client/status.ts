@@ -47,7 +47,7 @@ export const statusCommand = commanderCommand((io) =>
   )
     .argument('[address...]', 'API addresses of the nodes to compare', (text, earlier?: readonly string[]) => [
       ...(earlier ?? []),
-      parseUiAddress(text),
+      ...text.split(',').map((address) => parseUiAddress(address.trim())),
     ])
     .option('--json', 'print the status as one JSON object per node')
     .action(async (addresses: readonly string[], flags: NodeClientFlags, parser: Parser) => {

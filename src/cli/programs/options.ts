@@ -86,7 +86,10 @@ export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefin
   if (flags.node === undefined && flags.directory === undefined) return rejectUnusedFlags(flags);
   const program = applyFlags({ ...DEFAULT_PROGRAM, node: '' }, flags);
   const { directory = process.cwd() } = program;
-  const problems = [...findProgramProblems({ ...program, directory }), ...findDirectoryProblems(flags)];
+  const problems = [
+    ...findProgramProblems({ ...program, directory }).map(({ message }) => message),
+    ...findDirectoryProblems(flags),
+  ];
   if (problems.length > 0) throw new UsageError(problems.join('; '));
   return program.directory === undefined ? resolveProgramFiles(program) : program;
 }

@@ -14,7 +14,7 @@ const EPOCH_LENGTH = 16;
 const EPOCH_PATTERN = /^[0-9a-f]{16}$/;
 
 /** Maximum length of a node name in the default mode, in bytes. The name and the epoch must fit in one origin. */
-const MAX_CLUSTER_NODE_NAME_BYTES = LIMITS.nameBytes - SEPARATOR.length - EPOCH_LENGTH;
+export const MAX_CLUSTER_NODE_NAME_BYTES = LIMITS.nameBytes - SEPARATOR.length - EPOCH_LENGTH;
 
 /** Returns the origin under which a node publishes in an epoch. An empty epoch stands for a node in the course mode. */
 export function joinOrigin(name: string, epoch: string): string {

@@ -2,7 +2,6 @@
 // options.
 
 import { BUILT_IN_STRATEGIES, defaultStrategy, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import { validateClusterNodeName } from '../../core/protocol/epoch.js';
 import { invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import { type Tags, validateTags } from '../../core/protocol/member.js';
 import type { NodeMode } from '../../core/protocol/node-mode.js';
@@ -169,9 +168,8 @@ export function checkClusterNode(
 ): void {
   const { mode, programs } = network;
   resolveNodeMembership(scenarioNode, network);
-  validateTestbedNodeName(scenarioNode.name);
+  validateTestbedNodeName(scenarioNode.name, mode);
   if (mode.kind === 'course') return;
-  validateClusterNodeName(scenarioNode.name);
   if (programForNode(scenarioNode, programs) !== undefined) throw courseRequiredError('an external program', mode);
   const extensions = scenarioNode.settings?.extensions ?? network.settings.extensions;
   validateModeFeatures(mode, { extensions }, resolveNodeStrategy(scenarioNode, network).isSimple === true);

@@ -73,6 +73,6 @@ export function* readNetwork(
   const scenario = usesDefaultGrid ? { ...parsed, topology: 'grid' } : parsed;
   admit?.(scenario, contents.has('engine'));
   const problems = yield* checkScenario(scenario, (note) => context.notes.push(note), replacements);
-  for (const { where, message } of problems) context.addProblemOf(where, message);
+  for (const { where, message, keys } of problems) context.addProblemOf(where, message, keys, contents);
   return scenario;
 }

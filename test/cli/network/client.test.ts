@@ -133,7 +133,7 @@ describe('network server commands', () => {
     expect(await outputOf('create', file)).toBe('net1: 3 nodes, 2 links, emulated, seed 4\n');
     write('from-edges.yaml', 'topology: { file: none.txt }\n');
     const { status, stderr } = await run('network', 'create', file);
-    expect([status, stderr]).toEqual([2, expect.stringContaining('from-edges.yaml:1:11: none.txt: no such file')]);
+    expect([status, stderr]).toEqual([2, expect.stringContaining('from-edges.yaml:1:19: none.txt: no such file')]);
   });
 
   test('create --strategy accepts a built-in strategy but rejects a custom strategy by default', async () => {

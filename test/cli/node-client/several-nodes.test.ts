@@ -38,7 +38,7 @@ async function frozenAddress(): Promise<string> {
 
 describe('peerster status ADDRESS...', () => {
   test('status prints how far each node is behind the others', async () => {
-    const { status, io } = await run('status', ...addresses);
+    const { status, io } = await run('status', `${addresses[0]},${addresses[1]}`, addresses[2]);
     expect(io.stdout.split('\n').map((line) => line.split(/ {2,}/).slice(0, 4))).toEqual([
       ['ADDRESS', 'NAME', 'BEHIND', 'BACKLOG'],
       [addresses[0], 'n1', '0', expect.stringMatching(/^\d$/)],
@@ -78,7 +78,7 @@ describe('peerster status ADDRESS...', () => {
   });
 
   test.each([
-    [['10001,10002'], 'for example 127.0.0.1:10000'],
+    [['--address', '127.0.0.1:10001,127.0.0.1:10002'], 'must be a single address'],
     [['--address', '10001,10002'], 'for example 127.0.0.1:10000'],
     [['--address', '10001', '10002'], '--address cannot be combined'],
   ])('status refuses %j', async (words, message) => {

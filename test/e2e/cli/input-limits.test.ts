@@ -119,6 +119,10 @@ const CASES: Record<string, [exceed: () => Promise<unknown>, error: string]> = {
   request: [() => node.node.sendMessage({ text: 'x'.repeat(5e6) }), '4194304'],
   sharedFile: [() => run(`share --address ${nodeAddress} huge`), 'limit of 1 GiB'],
   tags: [() => node.node.updateTags({ tags: Object.fromEntries(names(2e4).map((key) => [key, 'x'])) }), 'limit: 512'],
+  defaultModeName: [
+    () => run(`node --ui-port=0 --gossip-addr=127.0.0.1:0 --name=${'n'.repeat(300)}`),
+    'at most 238 bytes',
+  ],
   nodeName: [() => download(['x'.repeat(4e6)]), 'limit of 255 bytes'],
   batchMessages: [() => node.node.batchSendMessages({ texts: names(3e5) }), 'limit: 1000'],
   searchKeywords: [() => first(node.node.searchFiles({ keywords: names(3e5) })), 'limit: 64'],

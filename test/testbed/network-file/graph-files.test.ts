@@ -176,7 +176,7 @@ describe('parseGraph with an edge list', () => {
     ['person1,person2\nann,bob', ['the first line, "person1,person2", is treated as a link', 'the last line']],
     ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4\n10.0.0.4,10.0.0.5', ['the first line']],
     ['ann bob\nbob eve\nTotal 2', ['the last line, "Total 2", is treated as a link']],
-    ['source,target\nann,bob\nbob,eve\nSumme,2', ['the last line, "Summe,2", is treated as a link']],
+    ['source,target\nann,bob\nbob,eve\nSum,2', ['the last line, "Sum,2", is treated as a link']],
     ['source,target\n1,2\n2,3\nTotal,2', ['the last line']],
     ['source,target\nnode1,node2\nnode3,node4\nnode4,node5', []],
     ['source,target\nsource1,target1\nsource1,target2', []],
@@ -185,9 +185,12 @@ describe('parseGraph with an edge list', () => {
     ['1 2\n2 3\n3 4\n4 1', []],
     ['3 0\n0 1\n1 2\n2 3', []],
     ['a b\nc', []],
-  ])('parseGraph adds a note about the first or the last link of %j only if it may be something else', (text, notes) => {
-    expect(read(text).notes).toEqual(notes.map((note) => expect.stringContaining(note)));
-  });
+  ])(
+    'parseGraph adds a note about the first or the last link of %j only if it may be something else',
+    (text, notes) => {
+      expect(read(text).notes).toEqual(notes.map((note) => expect.stringContaining(note)));
+    },
+  );
 
   test.each([
     ['# north\n1 2\n# south\n2 4', []],
@@ -462,6 +465,7 @@ test('an adjacency list with 50,000 lines is parsed before the test times out', 
 });
 
 test('parseGraph decodes the named and numeric entities in GML labels', () => {
+  // cspell:ignore uuml Genève Köln
   const labels = ['Z&uuml;rich', 'Gen&#xE8;ve', 'K&#246;ln', 'AT&T &copy &nothing;'];
   const nodes = labels.map((label, at) => `node [ id ${at} label "${label}" ]`);
   expect(read(`graph [ ${nodes.join(' ')} ]`).names).toEqual(['Zürich', 'Genève', 'Köln', 'AT&T &copy &nothing;']);

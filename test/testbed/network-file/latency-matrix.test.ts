@@ -52,7 +52,7 @@ test('parseLatencyMatrix skips a footer and an empty column, but keeps a node wi
 });
 
 test.each([
-  [',a,b\na,0,5\nb,5,0\nMittelwert,5,5', 'rows without a column are treated as nodes: "Mittelwert"'],
+  [',a,b\na,0,5\nb,5,0\nMean,5,5', 'rows without a column are treated as nodes: "Mean"'],
   [',a,b,max\na,0,5,5\nb,5,0,5', 'columns without a row are treated as nodes: "max"'],
   ['Round trip times\n0 1 2\n1 0 3\n2 3 0', 'line 1, "Round trip times", is treated as the node names'],
   [',10,35\n10,,5\n35,5,', 'line 1, ",10,35", is treated as latencies; start it with "node"'],
@@ -62,7 +62,7 @@ test.each([
   [',0,1\n0,0,5\n1,5,0', undefined],
   [',a,b\na,,5\nb,5,', undefined],
 ])('parseLatencyMatrix states its reading of %j only if there is another reading', (text, note) => {
-  expect(read(text).notes).toEqual(note === undefined ? [] : [expect.stringContaining(note)]);
+  expect(read(text).notes).toEqual([note ?? []].flat().map((each) => expect.stringContaining(each)));
 });
 
 test.each([

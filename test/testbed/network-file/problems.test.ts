@@ -142,7 +142,7 @@ describe('network file validation', () => {
     [
       'an impossible topology',
       'nodes: 5\ntopology: regular:3',
-      '1: 5 nodes cannot have 3 links each; the node count or the degree must be even',
+      '2: 5 nodes cannot have 3 links each; the node count or the degree must be even',
     ],
     ['an unknown topology', 'nodes: 5\ntopology: rng', /unknown topology "rng".*file: graph.txt/],
     [
@@ -195,7 +195,7 @@ describe('network file validation', () => {
     [
       'assertions without a workload',
       'nodes: 3\ntopology: ring\nassert: [inOrder]',
-      '1: the scenario has assertions but publishes no messages; add a workload or remove "assert"',
+      '3: the scenario has assertions but publishes no messages; add a workload or remove "assert"',
     ],
     ['an assertion without bounds', `${SMALL}assert: [{packetsLost: {}}]`, /requires "atLeast" or "atMost"/],
     [
@@ -231,7 +231,7 @@ describe('network file validation', () => {
     [
       'a generated topology combined with mobility',
       `${SMALL}mobility: {range: 5, until: 1 s, move: {paths: {node: ann, waypoints: [[0, 1, 1]]}}}`,
-      /^6: "mobility" cannot be combined/,
+      /^3: "mobility" cannot be combined/,
     ],
     ['a missing graph file', 'topology: {file: none.graphml}', /^1: none\.graphml: /],
     [

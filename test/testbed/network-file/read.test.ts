@@ -497,7 +497,7 @@ describe('the programs key of a network file', () => {
     [
       'a socket program on the emulated engine',
       `engine: emulated\nprograms:\n  ${NODE}`,
-      /^5: external programs run as processes; use the processes engine/,
+      /^3: external programs run as processes; use the processes engine/,
     ],
     ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: invalid value 5: must be a duration/],
     [
@@ -508,7 +508,7 @@ describe('the programs key of a network file', () => {
     [
       'a strategy that no node uses',
       `strategy: ./flood.ts\nprograms:\n  ${NODE}`,
-      /^5: "strategy" has no effect because every node runs an external program/,
+      /^3: "strategy" has no effect because every node runs an external program/,
     ],
   ])('parseNetworkFile reports %s with its line number', (_what, more, problem) => {
     const problems = problemsOf(`${GRAPH}${more}\n`);

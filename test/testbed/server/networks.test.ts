@@ -274,7 +274,7 @@ test('a network file can refer only to files that are included in the request', 
     linkCount: 2n,
   });
   const advice =
-    'file:1:11: graphs/edges.txt: the request does not include this file; add its content to "files" under the same name';
+    'file:1:19: graphs/edges.txt: the request does not include this file; add its content to "files" under the same name';
   for (const files of [{}, { 'edges.txt': edges }])
     expect(await callError(networks.createNetwork({ shape, files }))).toMatchObject({
       reason: 'INVALID_REQUEST',

@@ -139,7 +139,10 @@ function checkFirstRows(rows: readonly TextRow[], addNote: AddNote): void {
   const allNames = new Set(others.flatMap(({ fields }) => fields));
   const stems = new Set([...names].map(stemOf));
   const isLikeLink = ends.some((name) => stems.has(stemOf(name)));
-  if (isLikeLink && (ends.some((name) => allNames.has(name) && !isNumber(name)) || first.fields.slice(2).some(isNumber)))
+  if (
+    isLikeLink &&
+    (ends.some((name) => allNames.has(name) && !isNumber(name)) || first.fields.slice(2).some(isNumber))
+  )
     return;
   checkNumberedHeader(first, ends, names);
   // If the other links share no nodes either, this line does not stand out.

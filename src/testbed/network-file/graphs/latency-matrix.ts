@@ -218,7 +218,8 @@ function matchNames(columnNames: readonly string[], rowNames: readonly string[])
   const summary = names.find(
     (name) => withRow.has(name) && /^(?:(?:grand )?total|all|sum|mean|average|avg|median)$/i.test(name),
   );
-  if (summary !== undefined) throw invalidRequest(`${quoteInput(summary)} is not a node; remove its row and its column`);
+  if (summary !== undefined)
+    throw invalidRequest(`${quoteInput(summary)} is not a node; remove its row and its column`);
   return names;
 }
 

@@ -1,6 +1,8 @@
 // YAML schemas for node names, node patterns, settings, tags and course profiles.
 
 import { isMap, isScalar, type Node, type Pair } from 'yaml';
+import { MAX_CLUSTER_NODE_NAME_BYTES } from '../../../core/protocol/epoch.js';
+import { LIMITS } from '../../../core/protocol/limits.js';
 import type { Tags } from '../../../core/protocol/member.js';
 import {
   SETTING_DEFINITIONS,
@@ -20,9 +22,7 @@ import { invalidValueMessage, scalar, sourceText } from '../schema/scalars.js';
 import { settingValue } from '../schema/setting-value.js';
 import type { YamlSchema } from '../schema/shape.js';
 
-const MAX_NAME_LENGTH = 200;
-
-const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MAX_NAME_LENGTH };
+const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: LIMITS.nameBytes };
 
 /** Parses a node name. Numbers and booleans are accepted as names exactly as they are written. */
 export const nodeName: YamlSchema<string> = nameSchema('a node name');
@@ -34,11 +34,13 @@ const pattern: YamlSchema<string> = nameSchema('a node name or pattern, for exam
  * of the name.
  */
 function nameSchema(title: string): YamlSchema<string> {
-  return checked(scalar(title, NAME_SCHEMA, parseName, sourceText), (name, written) =>
-    /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
+  return checked(scalar(title, NAME_SCHEMA, parseName, sourceText), (name, written) => {
+    if (name.length > LIMITS.nameBytes)
+      return `invalid name ${quoteInput(name)}: must be at most ${MAX_CLUSTER_NODE_NAME_BYTES} bytes long (${LIMITS.nameBytes} in the course mode)`;
+    return /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
       ? `${written} is enclosed in typographic quotes; use straight quotes: "${name.slice(1, -1)}"`
-      : undefined,
-  );
+      : undefined;
+  });
 }
 
 export const nodeNames: YamlSchema<readonly string[]> = listOf(
@@ -60,7 +62,7 @@ export const twoNodeGroups = tuple<[NodePatterns, NodePatterns]>(
 );
 
 function parseName(value: unknown): string | undefined {
-  return typeof value === 'string' && value.length > 0 && value.length <= MAX_NAME_LENGTH ? value : undefined;
+  return typeof value === 'string' && value.length > 0 ? value : undefined;
 }
 
 /** Parses two node names, for example `[ann, bob]`. */

@@ -2,7 +2,7 @@
 // and the JSON Schema are generated from these definitions. The top-level keys are at the end of this file, after the
 // nested values.
 
-import { isMap, isScalar, isSeq, type Node } from 'yaml';
+import { isMap, isScalar, isSeq, type Node, type YAMLMap } from 'yaml';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import { type AttachedNode, mapCredentialPaths } from '../../scenario/attached-node.js';
 import { catchError } from '../../scenario/catch-error.js';
@@ -106,7 +106,7 @@ function checkDistinct(nodes: readonly AttachedNode[], key: 'name' | 'api' | 'go
   const seen = new Set<string>();
   for (const node of nodes) {
     if (seen.has(node[key]))
-      context.addProblemOf(node, `duplicate ${key} value "${node[key]}"; each node must have a different value`);
+      context.addProblemOf(node, `duplicate ${key} value "${node[key]}"; each node must have a different value`, [key]);
     seen.add(node[key]);
   }
 }
@@ -158,7 +158,9 @@ function readNumberedNodes(node: Node, context: ParseContext): readonly Scenario
     const { count: nodeCount, prefix = 'n' } = read;
     // Validate the first name before repeating the prefix for every node.
     const error = catchError(() => validateTestbedNodeName(`${prefix}1`));
-    return error === undefined ? numberedNodes(nodeCount, prefix) : context.addProblem(node, error.message);
+    return error === undefined
+      ? numberedNodes(nodeCount, prefix)
+      : void context.addProblemOf(read, error.message, ['prefix']);
   }
   if (!isScalar(node) || typeof unquote(node.value) !== 'number')
     return context.addProblem(node, `"nodes" must be ${nodes.title}`);
@@ -252,7 +254,7 @@ const topology: YamlSchema<TopologyPart> = {
 function readFile(node: Node, context: ParseContext): TopologyPart | undefined {
   const { file, matrix } = topologyFile.read(node, context) ?? {};
   if (file === undefined) return undefined;
-  const graph = context.include(file, node, (content, addNote) => {
+  const graph = context.include(file, (node as YAMLMap).get('file', true) as Node, (content, addNote) => {
     context.reserveHeap(matrix === undefined ? estimateGraph(content) : estimateTable(content, 'matrix'));
     return matrix === undefined ? parseGraph(content, addNote) : parseLatencyMatrix(content, matrix, addNote);
   });
@@ -533,7 +535,18 @@ const fields = record('a network definition', {
 /**
  * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
  */
-export const network: YamlSchema<Scenario> = transform(checked(fields, findModeConflict), toScenario);
+export const network: YamlSchema<Scenario> = transform(
+  {
+    ...fields,
+    read(node, context) {
+      const keys = fields.read(node, context);
+      const conflict = keys && findModeConflict(keys);
+      if (keys === undefined || conflict === undefined) return keys;
+      return void context.addProblemOf(keys, conflict, findConflictingKeys(keys));
+    },
+  },
+  toScenario,
+);
 
 type ParsedKeys = NonNullable<ReturnType<typeof fields.read>>;
 
@@ -542,6 +555,12 @@ function findModeConflict(keys: ParsedKeys): string | undefined {
   if (keys.course === false && modeOf(toScenario(keys)).kind === 'course')
     return 'external programs, "profile", the simple strategy and "extensions: false" require the course mode; remove them or "course: false"';
   return findClusterConfigConflict({ ...keys, course: selectsCourse(keys) });
+}
+
+/** Returns the keys without which the mode would be valid. */
+function findConflictingKeys(keys: ParsedKeys): string[] {
+  const candidates = ['course', 'profile', 'tags', 'membership'];
+  return [...candidates.filter((key) => findModeConflict({ ...keys, [key]: undefined }) === undefined), ...candidates];
 }
 
 function selectsCourse(keys: ParsedKeys): boolean {

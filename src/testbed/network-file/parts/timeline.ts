@@ -168,8 +168,14 @@ const linkSettings = record('a "links" entry', {
 
 /** Parses the `links` key, which lists the faults that are active from the start. */
 export const links: YamlSchema<readonly LinkFault[]> = transform(
-  listOf(
-    transform(linkSettings, toLinkFaults),
+  listOf<readonly LinkFault[]>(
+    {
+      ...linkSettings,
+      read(node, context) {
+        const parsed = linkSettings.read(node, context);
+        return parsed && toLinkFaults(parsed).map((fault) => context.withSource(fault, node));
+      },
+    },
     'one or more sets of link faults, for example { delay: 20 ms, loss: 1% }',
   ),
   (lists) => lists.flat(),

@@ -101,8 +101,7 @@ export function listOf<T>(
     title,
     schema: { anyOf: [{ type: 'array', items: item.schema }, item.schema] },
     read(node, context) {
-      if (!isSeq(node)) return toList(item.read(node, context));
-      const items = itemsOf(node, context).map((each) => item.read(each, context));
+      const items = (isSeq(node) ? itemsOf(node, context) : [node]).map((each) => item.read(each, context));
       return items.every((each) => each !== undefined) ? context.withSource(items, node) : undefined;
     },
   };
@@ -111,10 +110,6 @@ export function listOf<T>(
 /** Returns the items of a YAML list, with aliases resolved. */
 function itemsOf(list: YAMLSeq, context: ParseContext): readonly Node[] {
   return (list.items as Node[]).map((each) => context.resolve(each) as Node);
-}
-
-function toList<T>(value: T | undefined): readonly T[] | undefined {
-  return value === undefined ? undefined : [value];
 }
 
 /** Returns a schema for a fixed-length list with one schema per position. */

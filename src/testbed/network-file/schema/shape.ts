@@ -8,7 +8,10 @@ import {
   type Alias,
   type Document,
   isAlias,
+  isMap,
   isNode,
+  isScalar,
+  isSeq,
   type LineCounter,
   type Node,
   type Pair,
@@ -17,7 +20,7 @@ import {
 } from 'yaml';
 import { invalidRequest, isOverBudgetError } from '../../../core/protocol/errors.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
-import type { AddNote } from '../../scenario/checks/problem.js';
+import type { AddNote, SourceKey } from '../../scenario/checks/problem.js';
 import { checkFitsInHeap } from '../heap-limit.js';
 import type { TraceTimeOrigin } from '../text-rows.js';
 
@@ -163,11 +166,25 @@ export class ParseContext {
   }
 
   /**
-   * Adds a problem at the source position of a parsed value, or at the start of the file if the position is unknown.
+   * Adds a problem at the source position of a parsed value.
+   *
+   * @param keys Keys or list indexes within the value. The problem is placed at the first of them that the file has.
+   * @param parent The node to use if the position of the value is unknown. Defaults to the whole document.
    */
-  addProblemOf(value: object, message: string): void {
-    this.addProblemAt(this.sources.get(value)?.range?.[0] ?? 0, message);
+  addProblemOf(value: object, message: string, keys: readonly SourceKey[] = [], parent = this.document.contents): void {
+    const source = this.sources.get(value) ?? parent;
+    const found = keys.map((key) => findKey([source], key)).find(isNode);
+    this.addProblemAt((found ?? source)?.range?.[0] ?? 0, message);
   }
+}
+
+/** Returns the list item with an index, or the least deeply nested key with a name. */
+function findKey(nodes: readonly unknown[], key: SourceKey): unknown {
+  if (typeof key === 'number') return nodes.find(isSeq)?.items[key];
+  const pairs = nodes.filter(isMap).flatMap(({ items }) => items);
+  if (pairs.length === 0) return undefined;
+  const nested = pairs.map(({ value }) => value);
+  return pairs.find((pair) => isScalar(pair.key) && pair.key.value === key)?.key ?? findKey(nested, key);
 }
 
 /** Maps each alias to the closest preceding node that has a matching anchor. */

@@ -95,7 +95,7 @@ function* lateMessageProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const where of workload) {
     // A workload lasts until its `until` unless it runs out of messages, even if its last message is due slightly earlier.
     const lastMs = Math.min(where.end ?? Infinity, knownEndOf({ ...where, end: Infinity }));
-    if (where.start === endMs) yield { where, message: isTooLate };
+    if (where.start === endMs) yield { where, keys: ['start', 'once'], message: isTooLate };
     // `timeoutProblems` covers a workload that outlasts the timeout.
     else if (lastMs >= endMs && (end.kind === 'at' || knownEndOf(where) <= endMs)) {
       const until = Math.floor(Math.min((where.start + endMs) / 2, endMs - longestWithin));
@@ -105,11 +105,11 @@ function* lateMessageProblems(scenario: Scenario): Generator<ScenarioProblem> {
         until >= where.start
           ? `stop the workload earlier with "until" (for example, until: ${formatTimeLimit(until)})${alternative}`
           : `${extend}, and stop the workload earlier with "until"`;
-      yield { where, message: `the workload lasts until ${ending}, ${reason}; ${advice}` };
+      yield { where, keys: ['until', 'messages'], message: `the workload lasts until ${ending}, ${reason}; ${advice}` };
     }
   }
   for (const where of timeline)
-    if (where.action.do === 'publish' && where.at === endMs) yield { where, message: isTooLate };
+    if (where.action.do === 'publish' && where.at === endMs) yield { where, keys: ['at'], message: isTooLate };
 }
 
 /** Returns the time until which a workload lasts, in milliseconds, or its start time if that depends on the seed. */
@@ -145,7 +145,8 @@ function* diskProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const fault = findDiskFault(storage);
   if (fault !== undefined)
     yield {
-      where: storage,
+      where: scenario,
+      keys: ['storage'],
       message: `"${fault}" applies only to the disks of built-in nodes, but every node runs an external program; set "storage: true" or remove "storage"`,
     };
 }

@@ -9,7 +9,7 @@ import { ENABLE_MEMBERSHIP, isSelfOrganizing, NO_FIXED_LINKS_MESSAGE } from '../
 import { formatNames } from '../node-patterns.js';
 import type { Scenario } from '../scenario.js';
 import { changesLinks } from '../timeline/timeline-entry.js';
-import { catchProblems, type ScenarioProblem } from './problem.js';
+import { catchEntryProblems, catchProblems, type ScenarioProblem } from './problem.js';
 
 /**
  * Reports unknown seed nodes, invalid tags, fixed links in a self-organizing cluster, and parts that need membership.
@@ -21,16 +21,16 @@ export function* membershipProblems(scenario: Scenario): Generator<ScenarioProbl
       yield { where, message: 'traffic is not checked in a network with membership or encryption; remove "conforms"' };
   if (membership === undefined) {
     for (const where of overrides.filter(({ tags }) => tags !== undefined))
-      yield { where, message: `tags require membership; ${ENABLE_MEMBERSHIP}` };
+      yield { where, keys: ['tags'], message: `tags require membership; ${ENABLE_MEMBERSHIP}` };
     for (const where of assertions.filter(isAboutMembership))
       yield { where, message: `the "${where.kind}" assertion requires membership; ${ENABLE_MEMBERSHIP}` };
     return;
   }
   const { seedNodes, tags = {} } = membership;
-  const invalid = catchProblems(tags, () => validateTags(tags));
+  const invalid = catchEntryProblems(tags, tags, validateTags);
   yield* invalid;
   for (const override of invalid.length > 0 ? [] : overrides)
-    yield* catchProblems(override, () => validateTags({ ...tags, ...override.tags }));
+    yield* catchProblems(override, () => validateTags({ ...tags, ...override.tags }), 'tags');
   const excess = catchProblems(seedNodes, () => checkInputLimit('seedNodes', seedNodes.length, '"join"'));
   yield* excess;
   const names = scenario.nodes.map(({ name }) => name);
@@ -38,6 +38,7 @@ export function* membershipProblems(scenario: Scenario): Generator<ScenarioProbl
   for (const seedNode of excess.length > 0 ? [] : seedNodes.filter((name) => !known.has(name)))
     yield {
       where: seedNodes,
+      keys: [seedNodes.indexOf(seedNode)],
       message: `unknown seed ${quoteInput(seedNode)}; a seed must be one of the initial nodes: ${formatNames(names) || 'none'}`,
     };
   if (isSelfOrganizing(scenario)) yield* fixedLinkProblems(scenario);
@@ -49,7 +50,8 @@ function* fixedLinkProblems({ membership, topology, mobility, timeline }: Scenar
       where: membership?.seedNodes as object,
       message: `"join" cannot be combined with "${mobility === undefined ? 'topology' : 'mobility'}" because the nodes choose their own neighbors; remove one of them, or replace "join" with "membership: true" to keep the links`,
     };
-  for (const where of timeline) if (changesLinks(where.action)) yield { where, message: NO_FIXED_LINKS_MESSAGE };
+  for (const where of timeline)
+    if (changesLinks(where.action)) yield { where, keys: [where.action.do], message: NO_FIXED_LINKS_MESSAGE };
 }
 
 /**

@@ -7,10 +7,15 @@ import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 import type { ScenarioNode } from '../scenario-node.js';
 import type { Incremental } from '../topology/incremental.js';
 
+/** The name of a key in a network file, or the index of a list item. */
+export type SourceKey = string | number;
+
 /** A validation error in a scenario. */
 export interface ScenarioProblem {
   /** The part of the scenario that must be changed, or the whole scenario if no single part is at fault. */
   readonly where: object;
+  /** The keys within `where` that may hold the cause. The error points at the first of them that the file has. */
+  readonly keys?: readonly SourceKey[];
   /** One-line description of the problem and how to fix it. */
   readonly message: string;
 }
@@ -19,9 +24,21 @@ export interface ScenarioProblem {
  * Runs `attempt` and converts a thrown `PeersterError` into a problem located at `where`. Returns an empty list on
  * success.
  */
-export function catchProblems(where: object, attempt: () => unknown): ScenarioProblem[] {
+export function catchProblems(where: object, attempt: () => unknown, ...keys: readonly SourceKey[]): ScenarioProblem[] {
   const error = catchError(attempt);
-  return error === undefined ? [] : [{ where, message: error.message }];
+  return error === undefined ? [] : [{ where, keys, message: error.message }];
+}
+
+/** Like `catchProblems` for a map such as the settings. Points at the first entry that fails the check by itself. */
+export function catchEntryProblems<T extends object>(
+  where: object,
+  map: T,
+  check: (map: T) => unknown,
+): ScenarioProblem[] {
+  return catchProblems(where, () => check(map)).map((problem) => ({
+    ...problem,
+    keys: Object.entries(map).flatMap(([key, value]) => (catchError(() => check({ [key]: value } as T)) ? key : [])),
+  }));
 }
 
 /** Runs an incremental task and converts a thrown `PeersterError` into a problem located at `where`. */
@@ -41,18 +58,13 @@ export function* catchErrorIncrementally(work: Incremental<unknown>): Incrementa
   }
 }
 
-/**
- * Validates an override or a program assignment. Reports a problem if `check` throws or if the assignment matches no
- * node.
- */
+/** Reports an override or a program assignment that matches no node. */
 export function assignmentProblems(
-  assignment: { readonly nodes: NodePatterns },
+  where: { readonly nodes: NodePatterns },
   nodes: readonly ScenarioNode[],
-  check: () => unknown,
 ): ScenarioProblem[] {
-  const hasMatch = nodes.some(({ name }) => matchesPatterns(assignment.nodes, name));
-  const unknown = { where: assignment, message: `no node matches ${assignment.nodes.join(', ')}` };
-  return [...catchProblems(assignment, check), ...(hasMatch ? [] : [unknown])];
+  const hasMatch = nodes.some(({ name }) => matchesPatterns(where.nodes, name));
+  return hasMatch ? [] : [{ where, keys: ['nodes'], message: `no node matches ${where.nodes.join(', ')}` }];
 }
 
 /**

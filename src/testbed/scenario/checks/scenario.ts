@@ -16,14 +16,14 @@ import { type Assertion, assertionTimes, isAboutMembership, isBounded } from '..
 import { catchError } from '../catch-error.js';
 import { controlsNodes, planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
-import { checkAttachedFault, describeFault } from '../faults/fault.js';
+import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
 import { planMobility } from '../mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../node-name.js';
 import { formatNames, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
-import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../programs/program-check.js';
-import { addedNodes, latestEndTimeMs, type NodeOverride, type Scenario } from '../scenario.js';
+import { checkEngine, findProgramProblems, MIXED_PROTOCOLS_MESSAGE } from '../programs/program-check.js';
+import { addedNodes, latestEndTimeMs, modeOf, type NodeOverride, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
 import { checkSettingsAffectStrategy, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
 import { type InitialState, planTimelineIncrementally } from '../timeline/plan-timeline.js';
@@ -39,6 +39,7 @@ import { membershipProblems } from './membership.js';
 import type { AddNote } from './problem.js';
 import {
   assignmentProblems,
+  catchEntryProblems,
   catchErrorIncrementally,
   catchProblems,
   catchProblemsIncrementally,
@@ -50,6 +51,9 @@ import {
  * network starts, unless the timeline removes links, which must exist.
  */
 const MAX_CHECKED_NODES = 20_000;
+
+/** The keys that can define the nodes. */
+const NODE_KEYS = ['nodes', 'topology'];
 
 /** Describes the parts of a scenario that command-line options replace after validation. */
 export interface ScenarioReplacements {
@@ -78,19 +82,18 @@ export function* checkScenario(
   { isStrategyReplaced = false, isTopologyAdvisory = false, toRun }: ScenarioReplacements = {},
 ): Incremental<ScenarioProblem[]> {
   const sizeError = nodeCountProblem(scenario.engine, scenario.nodes.length) ?? complexityProblem(scenario);
-  if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
+  if (sizeError !== undefined) return [{ where: scenario, keys: NODE_KEYS, message: sizeError }];
   const { links, problem } = yield* tryResolveLinks(scenario);
   const topologyProblems = problem === undefined ? [] : [problem];
   const faultProblems = linkProblems(scenario);
-  const invalidFaults = new Set(faultProblems.map(({ where }) => where));
-  const possibleLinks = scenario.links.filter(({ fault }) => !invalidFaults.has(fault));
+  const possibleLinks = scenario.links.filter((_, at) => faultProblems[at]?.length === 0);
   const problems = [
     ...nodeProblems(scenario),
     ...(isStrategyReplaced ? [] : unusedSettingProblems(scenario)),
     ...programProblems(scenario),
     ...clusterProblems(scenario),
     ...membershipProblems(scenario),
-    ...faultProblems,
+    ...faultProblems.flat(),
     ...topologyProblems,
     ...(yield* churnProblems(scenario)),
     ...(yield* mobilityProblems(scenario)),
@@ -115,6 +118,7 @@ function* tryResolveLinks(
     return {
       problem: {
         where: scenario,
+        keys: NODE_KEYS,
         message:
           'the network has no nodes; set "nodes" (for example, 20 or [ann, bob]) or load a graph with topology: { file: graph.txt }',
       },
@@ -123,6 +127,7 @@ function* tryResolveLinks(
     return {
       problem: {
         where: scenario,
+        keys: ['topology', 'nodes'],
         message: 'the network has no links; set "topology" (for example, ring), "join" or "mobility"',
       },
     };
@@ -132,7 +137,11 @@ function* tryResolveLinks(
     return { links: yield* resolveLinksIncrementally(topology, nodes, new Random(seed ?? 1).fork('topology')) };
   } catch (error) {
     if (!(error instanceof PeersterError)) throw error;
-    return { problem: { where: typeof topology === 'string' ? scenario : topology, message: error.message } };
+    const { message } = error;
+    if (typeof topology === 'string') return { problem: { where: scenario, keys: ['topology'], message } };
+    const names = new Set(nodes.map(({ name }) => name));
+    const invalid = topology.findIndex(([a, b]) => a === b || !names.has(a) || !names.has(b));
+    return { problem: { where: topology, keys: [invalid], message } };
   }
 }
 
@@ -169,17 +178,27 @@ export function complexityProblem({
   return `too many overrides, links, workloads and other entries (${selections}) for ${nodes.length} nodes; merge similar entries`;
 }
 
-/** Reports initial link faults that have invalid values or that select unknown nodes. */
-function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
+/** Returns the problems of each initial link fault, such as invalid values or unknown nodes. */
+function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[][] {
   const names = nodes.map(({ name }) => name);
   const faults = new ActiveFaults(new Random(0), names);
-  return links.flatMap((linkFault) => catchProblems(linkFault.fault, () => faults.add(linkFault)));
+  return links.map((each) =>
+    catchProblems(each, () => faults.add(each)).map((problem) => ({ ...problem, keys: keysOfFault(each, names) })),
+  );
+}
+
+/** Returns the keys that may have made a fault invalid. */
+function keysOfFault({ on, fault, id }: LinkFault, names: readonly string[]): string[] {
+  const fails = (links: LinkFault['on']): boolean =>
+    catchError(() => new ActiveFaults(new Random(0), names).add({ on: links, fault })) !== undefined;
+  if (!fails(on)) return id === undefined ? [] : ['id'];
+  return ['partition', 'oneWayPartition', ...(fails({ links: 'all' }) ? [] : ['on']), fault.kind];
 }
 
 function* unusedSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const strategy = strategyOf(scenario);
   for (const each of settingsWithoutStrategy(scenario))
-    yield* catchProblems(each, () => checkSettingsAffectStrategy(each, strategy));
+    yield* catchEntryProblems(each, each, (changes) => checkSettingsAffectStrategy(changes, strategy));
 }
 
 /** Maximum number of invalid node names that are reported. A generated list can have a million invalid names. */
@@ -190,27 +209,32 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { overrides, nodes } = scenario;
   const seen = new Set<string>();
   let invalidNames = 0;
-  for (const node of nodes) {
-    const problems = catchProblems(node, () => validateTestbedNodeName(node.name));
+  const mode = modeOf(scenario);
+  for (const [at, node] of nodes.entries()) {
+    const problems = catchProblems(nodes, () => validateTestbedNodeName(node.name, mode), at, 'prefix', 'topology');
     yield* problems;
     invalidNames += problems.length;
     if (invalidNames === MAX_NAME_PROBLEMS) break;
     if (seen.has(node.name))
-      yield { where: nodes, message: `duplicate node name ${quoteInput(node.name)}; names must be unique` };
+      yield { where: nodes, keys: [at], message: `duplicate node name ${quoteInput(node.name)}; names must be unique` };
     seen.add(node.name);
   }
-  yield* catchProblems(scenario.settings, () => settings(scenario.settings));
-  for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
+  for (const part of [scenario, ...overrides]) yield* catchEntryProblems(part, part.settings, settings);
+  for (const override of overrides) yield* assignmentProblems(override, nodes);
 }
 
 /** Reports an invalid cluster name, and the programs, strategies and settings that a cluster does not support. */
 function* clusterProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { mode, programs, overrides, timeline } = scenario;
   if (mode.kind !== 'cluster') return;
-  yield* catchProblems(scenario, () => validateClusterName(mode.name));
+  yield* catchProblems(scenario, () => validateClusterName(mode.name), 'cluster');
   for (const where of programs) yield { where, message: courseRequiredError('an external program', mode).message };
   const check = (where: object, part: Pick<Partial<NodeOverride>, 'strategy'>, own: Partial<Settings> = {}) =>
-    catchProblems(where, () => validateModeFeatures(mode, own, part.strategy === 'simple'));
+    catchProblems(
+      where,
+      () => validateModeFeatures(mode, own, part.strategy === 'simple'),
+      part.strategy === 'simple' ? 'strategy' : 'extensions',
+    );
   for (const part of [scenario, ...overrides]) yield* check(part, part, part.settings);
   for (const entry of timeline) if (entry.action.do === 'add') yield* check(entry, entry.action, entry.action.settings);
 }
@@ -225,6 +249,7 @@ function* lateEntryProblems(scenario: Scenario): Generator<ScenarioProblem> {
     if (entry.at > end)
       yield {
         where: entry,
+        keys: ['at'],
         message: `timeline entry at ${entry.at} ms is after the end of the run (${end} ms); move the entry earlier or extend the run`,
       };
 }
@@ -242,7 +267,9 @@ function* timelineConflicts(scenario: Scenario, links: Links | undefined): Incre
     const error = yield* catchErrorIncrementally(planTimelineIncrementally(entries, initial as InitialState));
     const where = entries[Number(error?.metadata['entryIndex'])];
     if (error === undefined || where === undefined) break;
-    problems.push({ where, message: error.metadata['description'] ?? error.message });
+    const { action } = where;
+    const keys = action.do === 'fault' ? keysOfFault(action.fault, (initial as InitialState).names()) : [action.do];
+    problems.push({ where, keys, message: error.metadata['description'] ?? error.message });
     // The next entry would exceed the same limit, and each attempt plans the timeline from its start.
     if (error.metadata['limit'] !== undefined) break;
     entries = entries.filter((entry) => entry !== where);
@@ -286,11 +313,12 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
   if (isNothingPublished && scenario.assertions.some((each) => each.kind !== 'conforms' && !isAboutMembership(each)))
     yield {
       where: scenario,
+      keys: ['assert'],
       message: 'the scenario has assertions but publishes no messages; add a workload or remove "assert"',
     };
   for (const where of scenario.assertions)
-    for (const message of problemsOfAssertion(where, names, requirements, latestEndTimeMs(scenario)))
-      yield { where, message };
+    for (const [key, message] of problemsOfAssertion(where, names, requirements, latestEndTimeMs(scenario)))
+      yield { where, keys: [key, where.kind], message };
 }
 
 /** Returns the names of the nodes in a scenario, including nodes that join later. */
@@ -312,52 +340,68 @@ function* problemsOfAssertion(
   names: readonly string[],
   requirements: readonly string[],
   end: number,
-): Generator<string> {
+): Generator<[key: string, message: string]> {
   if (assertion.kind === 'conforms' && !requirements.includes(assertion.requirement))
-    yield requirements.length === 0
-      ? 'the "conforms" assertion requires nodes that use the Peerster protocol; remove the assertion'
-      : `requirement ${quoteInput(assertion.requirement)} cannot be checked from traffic; use one of ${requirements.join(', ')}`;
+    yield [
+      'requirement',
+      requirements.length === 0
+        ? 'the "conforms" assertion requires nodes that use the Peerster protocol; remove the assertion'
+        : `requirement ${quoteInput(assertion.requirement)} cannot be checked from traffic; use one of ${requirements.join(', ')}`,
+    ];
   const unknown = 'to' in assertion ? unmatchedPatterns(assertion.to, names) : [];
-  if (unknown.length > 0) yield `invalid "to" value: no node matches ${unknown.join(', ')}`;
-  for (const [, time] of assertionTimes(assertion))
+  if (unknown.length > 0) yield ['to', `invalid "to" value: no node matches ${unknown.join(', ')}`];
+  for (const [key, time] of assertionTimes(assertion))
     if (time > end)
-      yield `assertion time ${time} ms is after the end of the run (${end} ms); use an earlier time or extend the run`;
+      yield [
+        key,
+        `assertion time ${time} ms is after the end of the run (${end} ms); use an earlier time or extend the run`,
+      ];
   if (!isBounded(assertion)) return;
   const { atLeast, atMost } = assertion;
-  if (atLeast === undefined && atMost === undefined) yield 'this assertion requires "atLeast" or "atMost"';
+  if (atLeast === undefined && atMost === undefined)
+    yield [assertion.kind, 'this assertion requires "atLeast" or "atMost"'];
   else if (atLeast !== undefined && atMost !== undefined && atLeast > atMost)
-    yield `atLeast (${atLeast}) must not be greater than atMost (${atMost})`;
+    yield ['atLeast', `atLeast (${atLeast}) must not be greater than atMost (${atMost})`];
 }
 
 /** Reports workloads that have unknown senders, invalid messages, impossible times or no end. */
 function* workloadProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const where of scenario.workload)
-    for (const message of problemsOfWorkload(where, scenario)) yield { where, message };
+    for (const [key, message] of problemsOfWorkload(where, scenario))
+      yield { where, keys: [key, 'once', 'every', 'poisson'], message };
 }
 
-function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<string> {
+function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<[key: string, message: string]> {
   const { from, start, end, messages, process, size, text } = workload;
   const names = scenario.nodes.map(({ name }) => name);
   const unknown = from === 'any' ? [] : unmatchedPatterns(from, names);
-  if (unknown.length > 0) yield `invalid "from" value: no node matches ${unknown.join(', ')}`;
-  if (process.every === 0) yield 'the interval between messages must be greater than 0 ms';
-  if (end !== undefined && end < start) yield `the workload ends at ${end} ms, before it starts at ${start} ms`;
+  if (unknown.length > 0) yield ['from', `invalid "from" value: no node matches ${unknown.join(', ')}`];
+  if (process.every === 0) yield ['every', 'the interval between messages must be greater than 0 ms'];
+  if (end !== undefined && end < start)
+    yield ['until', `the workload ends at ${end} ms, before it starts at ${start} ms`];
   if (start > latestEndTimeMs(scenario))
-    yield `the workload starts at ${start} ms, after the end of the run; start it earlier or extend the run`;
+    yield ['start', `the workload starts at ${start} ms, after the end of the run; start it earlier or extend the run`];
   if (end === undefined && messages === undefined && scenario.end.kind === 'converged')
-    yield `the workload never ends; set "messages" or "until" on the workload${mustDeliverByEnd(scenario) ? '' : ', or set the top-level "end" key'}`;
-  if (size !== undefined && text !== undefined) yield '"size" and "text" are mutually exclusive';
+    yield [
+      'every',
+      `the workload never ends; set "messages" or "until" on the workload${mustDeliverByEnd(scenario) ? '' : ', or set the top-level "end" key'}`,
+    ];
+  if (size !== undefined && text !== undefined) yield ['text', '"size" and "text" are mutually exclusive'];
   if (size !== undefined && size.max > LIMITS.messageBytes)
-    yield `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`;
+    yield ['size', `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`];
   const error = text === undefined ? undefined : catchError(() => validateMessageText(text));
-  if (error !== undefined) yield error.message;
+  if (error !== undefined) yield ['text', error.message];
 }
 
 function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<ScenarioProblem[]> {
   const names = nodes.map(({ name }) => name);
   const problems: ScenarioProblem[] = [];
   for (const churn of churns)
-    problems.push(...(yield* catchProblemsIncrementally(churn, planChurn(churn, names, new Random(1)))));
+    for (const problem of yield* catchProblemsIncrementally(churn, planChurn(churn, names, new Random(1)))) {
+      const isUnknown = unmatchedPatterns(churn.nodes, names).length === churn.nodes.length;
+      const key = isUnknown ? 'nodes' : churn.until <= churn.from ? 'until' : churn.kind;
+      problems.push({ ...problem, keys: [key, churn.kind] });
+    }
   const restarting = churns.filter(controlsNodes);
   for (const [at, churn] of restarting.entries()) {
     const other = restarting
@@ -366,21 +410,36 @@ function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<Scenari
     if (other !== undefined)
       problems.push({
         where: churn,
+        keys: ['nodes'],
         message: 'some of these nodes are already selected by another churn entry; a node can belong to only one entry',
       });
   }
   return problems;
 }
 
-function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental<ScenarioProblem[]> {
+function* mobilityProblems(scenario: Scenario): Incremental<ScenarioProblem[]> {
+  const { mobility, nodes, topology } = scenario;
   if (mobility === undefined) return [];
   if (typeof topology === 'string') {
     const message =
       '"mobility" cannot be combined with a generated topology; remove "topology", or list only the links of stationary nodes';
-    return [{ where: mobility, message }];
+    return [{ where: scenario, keys: ['topology'], message }];
   }
   const names = nodes.map(({ name }) => name);
-  return yield* catchProblemsIncrementally(mobility, planMobility(mobility, names, new Random(1)));
+  const problems = yield* catchProblemsIncrementally(mobility, planMobility(mobility, names, new Random(1)));
+  return problems.map((problem) => ({ ...problem, keys: keysOfMobility(mobility, names) }));
+}
+
+/** Returns the keys that may have made a mobility model invalid. */
+function keysOfMobility(
+  { range, step, movements }: NonNullable<Scenario['mobility']>,
+  names: readonly string[],
+): string[] {
+  if (range <= 0 || step < 1) return [range <= 0 ? 'range' : 'step'];
+  const selectsNoNode = movements.some(
+    (each) => each.kind === 'randomWaypoint' && !names.some((name) => matchesPatterns(each.nodes, name)),
+  );
+  return selectsNoNode ? ['nodes', 'move'] : ['paths', 'positions', 'move'];
 }
 
 /**
@@ -398,12 +457,14 @@ function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
     if (stateChanges(where.action).some((name) => !added.has(name) && matchesPatterns(churned, name)))
       yield {
         where,
+        keys: [where.action.do],
         message:
           'this timeline entry refers to a node that is subject to churn; remove the node from the entry or from "churn"',
       };
     else if (linkChanges(where.action).some((name) => !added.has(name) && matchesPatterns(moving, name)))
       yield {
         where,
+        keys: [where.action.do],
         message:
           'this timeline entry changes the links of a moving node; remove the node from the entry or from "mobility"',
       };
@@ -427,11 +488,19 @@ function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { programs, nodes, engine, strategy } = scenario;
   const [first] = programs;
   if (first === undefined) return;
-  for (const choice of programs) yield* assignmentProblems(choice, nodes, () => checkProgram(choice.program));
-  yield* programs.flatMap((choice) => catchProblems(choice, () => checkEngine(choice.program, engine))).slice(0, 1);
+  for (const where of programs) {
+    for (const problem of findProgramProblems(where.program)) yield { where, ...problem };
+    yield* assignmentProblems(where, nodes);
+  }
+  yield* programs
+    .flatMap(({ program }) =>
+      catchProblems(scenario, () => checkEngine(program, engine), 'engine', 'attach', 'programs'),
+    )
+    .slice(0, 1);
   if (strategy !== undefined && !isCourseStrategy(strategy) && !hasBuiltInNodes(scenario))
     yield {
-      where: first,
+      where: scenario,
+      keys: ['strategy', 'profile'],
       message: '"strategy" has no effect because every node runs an external program; remove the key',
     };
   yield* catchProblems(first, () => checkProtocols(scenario));

@@ -40,25 +40,37 @@ const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> 
  */
 export function checkProgram(program: ExternalProgram): void {
   const problems = findProgramProblems(program);
-  if (problems.length > 0) throw invalidSetting(problems.join('; '));
+  if (problems.length > 0) throw invalidSetting(problems.map(({ message }) => message).join('; '));
 }
 
-/** Returns one message for each problem that prevents a program from starting. */
-export function findProgramProblems(program: ExternalProgram): readonly string[] {
+/** Returns each problem that prevents a program from starting, with the keys that may hold its cause. */
+export function findProgramProblems(program: ExternalProgram): readonly { keys: string[]; message: string }[] {
   const { node, client, readyPattern, deliveryPattern, interface: connection } = program;
-  const checks = [
-    () => !needsRecipe(program) && (node === '' ? reject(NO_COMMAND_MESSAGE) : PARSE_NODE[connection](node)),
-    () =>
-      connection === 'maelstrom' &&
-      (client ?? readyPattern ?? deliveryPattern) !== undefined &&
-      reject(MAELSTROM_KEYS_MESSAGE),
-    () => connection === 'http' && (client ?? deliveryPattern) !== undefined && reject(HTTP_KEYS_MESSAGE),
-    () => client !== undefined && parseClientCommand(client),
-    () => readyPattern !== undefined && checkPattern('readyPattern', readyPattern),
-    () => deliveryPattern !== undefined && checkPattern('deliveryPattern', deliveryPattern),
-    () => checkDirectory(program),
-  ];
-  return checks.flatMap((check) => catchError(check)?.message ?? []);
+  const check = (keys: string[], attempt: () => unknown) => {
+    const error = catchError(attempt);
+    return error === undefined ? [] : [{ keys, message: error.message }];
+  };
+  return [
+    check(
+      ['node'],
+      () => !needsRecipe(program) && (node === '' ? reject(NO_COMMAND_MESSAGE) : PARSE_NODE[connection](node)),
+    ),
+    check(
+      ['client', 'readyPattern', 'deliveryPattern'],
+      () =>
+        connection === 'maelstrom' &&
+        (client ?? readyPattern ?? deliveryPattern) !== undefined &&
+        reject(MAELSTROM_KEYS_MESSAGE),
+    ),
+    check(
+      ['client', 'deliveryPattern'],
+      () => connection === 'http' && (client ?? deliveryPattern) !== undefined && reject(HTTP_KEYS_MESSAGE),
+    ),
+    check(['client'], () => client !== undefined && parseClientCommand(client)),
+    check(['readyPattern'], () => readyPattern !== undefined && checkPattern('readyPattern', readyPattern)),
+    check(['deliveryPattern'], () => deliveryPattern !== undefined && checkPattern('deliveryPattern', deliveryPattern)),
+    check(['build', 'node'], () => checkDirectory(program)),
+  ].flat();
 }
 
 function reject(reason: string): never {
