@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 const ms = time.Millisecond
@@ -70,17 +71,18 @@ func encode(kind string, value any) string { return kind + " " + string(must(jso
 
 func startServer(s *server) Receiver {
 	s.memory, s.values, s.applied = raft.NewMemoryStorage(), map[string]string{}, map[string]int{}
-	voters := raftpb.ConfState{Voters: []uint64{1, 2, 3}}
-	check(s.memory.ApplySnapshot(raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{Index: 1, Term: 1, ConfState: voters}}))
-	state := raftpb.HardState{Term: 1, Commit: 1}
+	first := uint64(1)
+	voters := &raftpb.ConfState{Voters: []uint64{1, 2, 3}}
+	check(s.memory.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: &first, Term: &first, ConfState: voters}}))
+	state := &raftpb.HardState{Term: &first, Commit: &first}
 	for _, record := range s.disk.Records {
 		check(s.memory.Append(record.Entries))
 		if !raft.IsEmptyHardState(record.State) && s.bug != "hardstate" {
-			state = record.State
+			state = proto.CloneOf(record.State)
 		}
 	}
 	if s.bug == "vote" {
-		state.Vote = 0
+		state.Vote = nil
 	}
 	check(s.memory.SetHardState(state))
 	// The library draws its election timeouts from crypto/rand, which no seed controls, so tick starts the elections.
@@ -118,10 +120,10 @@ func (s *server) receive(from, text string) {
 			s.Send(from, encode("reply", reply{Seq: op.Seq, Leader: fmt.Sprint("n", leader)}))
 		}
 	} else {
-		var message raftpb.Message
-		check(message.Unmarshal(must(base64.StdEncoding.DecodeString(text[strings.LastIndex(text, " ")+1:]))))
+		message := &raftpb.Message{}
+		check(proto.Unmarshal(must(base64.StdEncoding.DecodeString(text[strings.LastIndex(text, " ")+1:])), message))
 		_ = s.node.Step(message)
-		if status := s.node.BasicStatus(); status.Lead == message.From || message.Type == raftpb.MsgVote && status.Vote == message.From {
+		if status := s.node.BasicStatus(); status.Lead == message.GetFrom() || message.GetType() == raftpb.MsgVote && status.GetVote() == message.GetFrom() {
 			s.postponeVote()
 		}
 	}
@@ -133,12 +135,12 @@ func (s *server) advance() {
 		return
 	}
 	if s.isLeader() {
-		s.observer.Agree(fmt.Sprint("the leader of term ", s.node.BasicStatus().Term), s.Name())
+		s.observer.Agree(fmt.Sprint("the leader of term ", s.node.BasicStatus().GetTerm()), s.Name())
 	}
 	ready := s.node.Ready()
 	s.saving = true
 	if ready.SoftState != nil {
-		s.Logger().Info(ready.RaftState.String(), "term", s.node.BasicStatus().Term)
+		s.Logger().Info(ready.RaftState.String(), "term", s.node.BasicStatus().GetTerm())
 	}
 	if s.bug == "early-reply" {
 		s.transmit(ready.Messages)
@@ -157,14 +159,14 @@ func (s *server) advance() {
 	})
 }
 
-func (s *server) transmit(messages []raftpb.Message) {
+func (s *server) transmit(messages []*raftpb.Message) {
 	for _, m := range messages {
-		s.Send(fmt.Sprint("n", m.To), fmt.Sprintf("%v term=%d index=%d %s", m.Type, m.Term, m.Index, base64.StdEncoding.EncodeToString(must(m.Marshal()))))
+		s.Send(fmt.Sprint("n", m.GetTo()), fmt.Sprintf("%v term=%d index=%d %s", m.GetType(), m.GetTerm(), m.GetIndex(), base64.StdEncoding.EncodeToString(must(proto.Marshal(m)))))
 	}
 }
 
-func (s *server) apply(entry raftpb.Entry) {
-	s.observer.Agree(fmt.Sprint("entry ", entry.Index), string(entry.Data))
+func (s *server) apply(entry *raftpb.Entry) {
+	s.observer.Agree(fmt.Sprint("entry ", entry.GetIndex()), string(entry.Data))
 	if len(entry.Data) == 0 {
 		return
 	}
