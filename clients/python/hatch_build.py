@@ -1,7 +1,5 @@
 """Build hook that adds the Peerster program to the wheel and to the source distribution."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -16,8 +16,6 @@ delivery that it recorded. The nodes need data directories, which keep the resum
 node loses its log or skips messages, the program stops with an error.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sqlite3
 import sys

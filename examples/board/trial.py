@@ -9,8 +9,6 @@ It exits with status 1 if a delivery is missing or duplicated, or if the service
 seed of the faults, which is 1 by default.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import signal

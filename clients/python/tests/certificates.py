@@ -1,7 +1,5 @@
 """Helpers that create certificate directories with ``peerster tls``, as a user would."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from pathlib import Path

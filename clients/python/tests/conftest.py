@@ -1,7 +1,5 @@
 """Shared pytest configuration and fixtures that start nodes, a network server and networks."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

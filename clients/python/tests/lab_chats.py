@@ -1,7 +1,5 @@
 """Submissions for test_lab.py: three correct chats, typical mistakes, and chats for a lab on reliable broadcast."""
 
-from __future__ import annotations
-
 import json
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A TCP proxy that can drop or blackhole its connections."""
 
-from __future__ import annotations
-
 import socket
 import threading
 import time

@@ -1,7 +1,5 @@
 """Tests for the asyncio client, from which the synchronous client is generated."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

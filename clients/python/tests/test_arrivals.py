@@ -1,7 +1,5 @@
 """Tests for ``Network.arrivals``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pandas

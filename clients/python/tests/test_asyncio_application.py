@@ -1,7 +1,5 @@
 """Tests ``asyncio_application``, and the warnings of ``peerster.aio.EventLoop`` that point to it."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import logging

@@ -1,7 +1,5 @@
 """Tests the clocks and the randomness that the standard library shows inside ``asyncio_application``."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import logging

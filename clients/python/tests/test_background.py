@@ -1,7 +1,5 @@
 """Tests that foreground waits advance virtual time and that background readers do not."""
 
-from __future__ import annotations
-
 import asyncio
 from concurrent.futures import ThreadPoolExecutor, wait
 

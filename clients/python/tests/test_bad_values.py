@@ -1,7 +1,5 @@
 """Passes bad values to the public functions of both clients, and checks that the error names the value's argument."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import inspect

@@ -1,7 +1,5 @@
 """Tests the guarantee behind examples/board: a watch on a cluster node with a data directory can always be resumed."""
 
-from __future__ import annotations
-
 import itertools
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Follows docs/getting-started/test-an-application.md, whose finished files are in examples/counter."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import signal

@@ -1,7 +1,5 @@
 """Tests EventLoop on networks and on a standalone node."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import signal

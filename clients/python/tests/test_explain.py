@@ -1,7 +1,5 @@
 """Tests the explanations of private messages and downloads."""
 
-from __future__ import annotations
-
 import pytest
 
 from peerster import DeliveryStatus, DownloadQuery, Network, PeersterError, PrivateMessageQuery

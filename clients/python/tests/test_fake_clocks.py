@@ -1,7 +1,5 @@
 """Tests that tools that fake time do not affect the client's timeouts."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from functools import partial

@@ -1,7 +1,5 @@
 """Checks that a forked worker neither keeps its parent's programs alive nor stops them."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The calls that a new user is likely to try first. Everything here uses only the top-level ``peerster`` names."""
 
-from __future__ import annotations
-
 import asyncio
 import pickle
 import signal

@@ -1,7 +1,5 @@
 """Tests for gossipnode: packet encoding, and nodes that run over stdio and on sockets."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -1,7 +1,5 @@
 """Tests for examples/grader.py, on each engine and with external programs."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Tests for ``grade`` and its helpers. test_grader.py covers grading real submissions."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

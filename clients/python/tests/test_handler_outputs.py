@@ -1,7 +1,5 @@
 """Tests the best-effort sends and log lines of handlers, which travel with the loop's next request."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that streams skip heartbeats and unknown kinds of response."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Any

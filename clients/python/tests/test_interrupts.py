@@ -1,7 +1,5 @@
 """Interrupts blocking calls at random moments, and checks that the client stays usable and loses or repeats nothing."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

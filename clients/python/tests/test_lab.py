@@ -1,7 +1,5 @@
 """Grades correct and faulty submissions with the grader of examples/lab."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

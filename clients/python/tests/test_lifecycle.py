@@ -1,7 +1,5 @@
 """Tests that the lifecycle calls of a started node take turns, and that the node is independent of its surroundings."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Tests load_application, which gives each instance its own copy of an application's modules."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import os

@@ -1,7 +1,5 @@
 """Runs the scheduling scenarios that all clients share. docs/design/event-loop.md describes their format."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

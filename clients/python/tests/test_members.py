@@ -1,7 +1,5 @@
 """Tests listing and watching the members of a cluster, joining, and tags."""
 
-from __future__ import annotations
-
 import base64
 import secrets
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Checks that the hand-written result types and enums stay in sync with the protobuf definitions."""
 
-from __future__ import annotations
-
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests for ``Network``. test_transcript.py covers behavior on multiple engines."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests for ``Node``."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

@@ -1,7 +1,5 @@
 """Tests that a test fails if and only if one of its nodes exits unasked or violates the protocol."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

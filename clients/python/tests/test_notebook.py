@@ -1,7 +1,5 @@
 """Executes examples/lecture.ipynb in a Jupyter kernel."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ A preceding ``<!-- not run: … -->`` comment excludes a block. The blocks in do
 examples/guide.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Tests for the pytest plugin."""
 
-from __future__ import annotations
-
 from xml.etree import ElementTree
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests for process management, using shell scripts in place of Peerster."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

@@ -8,8 +8,6 @@ alone rarely finds a leak, because the server has usually finished before even a
 # A step lists its calls in a tuple, including those without a result.
 # mypy: disable-error-code="func-returns-value"
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable, Iterator

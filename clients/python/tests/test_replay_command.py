@@ -1,7 +1,5 @@
 """Tests that the commands in a failure report keep the launcher and the options of the user's command."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

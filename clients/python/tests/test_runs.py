@@ -1,7 +1,5 @@
 """Tests for the seeds of repeated tests, and for the command that replays one run."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Checks the units of every setting that the server reports."""
 
-from __future__ import annotations
-
 import re
 from datetime import timedelta
 

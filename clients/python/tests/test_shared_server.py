@@ -1,7 +1,5 @@
 """Tests that the fixtures share a server while they keep tests isolated."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

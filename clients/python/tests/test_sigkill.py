@@ -1,7 +1,5 @@
 """Checks that child processes do not outlive the harness that started them."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

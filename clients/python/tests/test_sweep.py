@@ -1,7 +1,5 @@
 """Tests for ``sweep``."""
 
-from __future__ import annotations
-
 import sys
 from datetime import timedelta
 from pathlib import Path

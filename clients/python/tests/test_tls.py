@@ -1,7 +1,5 @@
 """Tests for TLS, bearer tokens and authentication errors."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import sys

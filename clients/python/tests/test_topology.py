@@ -1,7 +1,5 @@
 """Tests graphs as topologies, and the errors for arguments that have the wrong shape."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

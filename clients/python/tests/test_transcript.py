@@ -1,7 +1,5 @@
 """Runs the transcript in test/clients/README.md. The functions are numbered after its steps."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

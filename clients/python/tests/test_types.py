@@ -1,7 +1,5 @@
 """Tests that the type annotations reject misspellings and match the functions that they describe."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from inspect import Parameter, signature
 from pathlib import Path

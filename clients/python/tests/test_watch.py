@@ -1,7 +1,5 @@
 """Tests that a watch yields every message once and in order despite connection and node failures."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import threading
@@ -10,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from inspect import signature
 from queue import Empty, SimpleQueue
-from typing import TypeVar, cast
+from typing import cast
 
 import grpc
 import pytest
@@ -26,7 +24,6 @@ from peerster.v1 import node_pb2_grpc
 from .proxy import Proxy
 
 DISCONNECTS = 20
-Out = TypeVar("Out")
 
 
 def test_watch_yields_each_message_once_and_in_order_across_disconnects(alice: Node) -> None:
@@ -163,7 +160,7 @@ def test_watch_times_out_while_the_node_is_unreachable(alice: Node) -> None:
             next(watch)
 
 
-def next_with_retry(stream: Iterator[Out]) -> Out:
+def next_with_retry[Out](stream: Iterator[Out]) -> Out:
     """Returns the next item, retrying after timeouts."""
     while True:
         try:

@@ -1,7 +1,5 @@
 """Tests that a watch's receiver works independently of reads, and that skipping a poll does not change a run."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import threading

@@ -1,7 +1,5 @@
 """Command-line client for a node on the local machine."""
 
-from __future__ import annotations
-
 import socket
 import sys
 
@@ -22,7 +20,7 @@ def send_command(command: Command, ui_port: int) -> None:
         try:
             connection.send(encode(command))
             reason = connection.recv(65536).decode()
-        except (ConnectionRefusedError, ConnectionResetError):  # Windows reports a closed port as a reset.
+        except ConnectionRefusedError, ConnectionResetError:  # Windows reports a closed port as a reset.
             reason = f"No node is listening on -UIPort={ui_port}."
         except TimeoutError:
             print(f"The node on -UIPort={ui_port} did not reply within {REPLY_TIMEOUT_SECONDS} s.", file=sys.stderr)

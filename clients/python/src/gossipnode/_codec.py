@@ -4,11 +4,7 @@ A field's number is its position in its dataclass. Strings and integers are alwa
 zero (docs/reference/protocol.md, W5 to W14).
 """
 
-from __future__ import annotations
-
-from typing import Any, TypeVar, get_args, get_origin, get_type_hints
-
-Message = TypeVar("Message")
+from typing import Any, get_args, get_origin, get_type_hints
 
 VARINT, BYTES = 0, 2
 FIXED_SIZES = {1: 8, 5: 4}
@@ -65,7 +61,7 @@ def encode_varint(value: int) -> bytes:
     return bytes(encoded)
 
 
-def decode(message_type: type[Message], content: bytes) -> Message:
+def decode[Message](message_type: type[Message], content: bytes) -> Message:
     """Decodes a message and skips unknown fields. Raises MalformedError."""
     message = message_type()
     fields = get_fields(message_type)

@@ -1,7 +1,5 @@
 """Startup configuration of a node."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

@@ -1,7 +1,5 @@
 """The runtime interface of a node: clock, timers and transport. It is implemented for sockets and for virtual time."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from typing import Callable
 

@@ -1,7 +1,5 @@
 """The output lines that the EPFL course requires for received messages (docs/reference/protocol.md, section O)."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from .command import Command

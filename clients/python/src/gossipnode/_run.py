@@ -1,7 +1,5 @@
 """Command-line entry point. It accepts the node and client flags of the EPFL course, and `--stdio`."""
 
-from __future__ import annotations
-
 import argparse
 import random
 import socket
@@ -112,7 +110,7 @@ def parse_address(text: str) -> str:
     host, _, port = text.rpartition(":")
     try:
         return f"{socket.gethostbyname(host)}:{int(port)}"
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise argparse.ArgumentTypeError(
             f"invalid address {text!r}: expected ip:port, for example 127.0.0.1:5000"
         ) from None

@@ -1,7 +1,5 @@
 """Runs a node in real time, with one UDP socket for gossip and another for client commands."""
 
-from __future__ import annotations
-
 import contextlib
 import heapq
 import selectors

@@ -4,8 +4,6 @@ Each line on standard input is an event. The node handles the event in one step 
 output.
 """
 
-from __future__ import annotations
-
 import gc
 import io
 import json

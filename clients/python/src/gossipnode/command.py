@@ -1,7 +1,5 @@
 """Client commands, in the format of the EPFL course's clients."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """The base class for gossip nodes."""
 
-from __future__ import annotations
-
 import random
 from typing import Any, Callable
 

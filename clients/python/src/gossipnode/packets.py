@@ -1,7 +1,5 @@
 """The messages of the gossip protocol (docs/reference/protocol.md). Each datagram carries one message."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Union
 
@@ -195,7 +193,7 @@ def decode_packet(datagram: bytes) -> Message | None:
     try:
         [(number, content)] = [known for known in read_fields(datagram) if known[0] in _MESSAGE_TYPES]
         message = decode(_MESSAGE_TYPES[number], content) if isinstance(content, bytes) else None
-    except (MalformedError, ValueError):  # ValueError means that the packet does not contain exactly one message.
+    except MalformedError, ValueError:  # ValueError means that the packet does not contain exactly one message.
         return None
     return message if message is not None and _is_valid(message) else None
 

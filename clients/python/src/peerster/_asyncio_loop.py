@@ -11,8 +11,6 @@ The module uses private parts of asyncio, such as ``Handle._run``, ``_enter_task
 ``_WAITER_VARIABLES``. Run its tests on each new version of Python.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ctypes
 import errno
@@ -29,7 +27,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial, wraps
-from typing import Any, NoReturn, TypeVar, cast
+from typing import Any, NoReturn, cast
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
@@ -41,8 +39,6 @@ from peerster.sync._channel import current_flush, current_handler
 from peerster.sync._event_sources import SECOND_NS
 from peerster.sync.event_loop import Application, Timer
 from peerster.sync.network import Network
-
-Result = TypeVar("Result")
 
 _MAX_ITERATIONS = 100
 """Loop iterations per handler. A busy program continues in a new handler, so that the server detects a livelock."""
@@ -63,7 +59,7 @@ _IPV4_MAPPED_PREFIX = "::ffff:"  # RFC 4291, section 2.5.5.2.
 _HEADER = re.compile(rb"(\d+)>(\d+) ")
 
 
-def asyncio_application(
+def asyncio_application[Result](
     main: Callable[[Application], Coroutine[Any, Any, Result]],
 ) -> Callable[[Application], asyncio.Task[Result]]:
     """Turns a coroutine function into an application with its own asyncio loop. This function is experimental.
@@ -227,7 +223,7 @@ class _Loop(asyncio.BaseEventLoop):
         app.on_message(self.receive_datagram)
         app._on_stop = self._shut_down
 
-    def start(self, main: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
+    def start[Result](self, main: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
         task = self.create_task(main)
         task.add_done_callback(_check_main)
         self.run_tasks()

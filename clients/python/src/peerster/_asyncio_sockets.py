@@ -1,7 +1,5 @@
 """Stand-ins for the sockets and servers that asyncio hands to a program."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Prepares files for upload to a node. Shared by the synchronous and asyncio clients."""
 
-from __future__ import annotations
-
 import io
 import os
 import reprlib

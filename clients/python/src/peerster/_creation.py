@@ -1,7 +1,5 @@
 """Options for creating a network, and their conversion to a CreateNetworkRequest."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping, Sequence

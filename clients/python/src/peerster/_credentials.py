@@ -1,7 +1,5 @@
 """Loads the TLS certificates and bearer tokens that authenticate clients and servers."""
 
-from __future__ import annotations
-
 import os
 import ssl
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Loads sweep results into a pandas DataFrame. pandas is optional (``peerster[pandas]``)."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import TYPE_CHECKING

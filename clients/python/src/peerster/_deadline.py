@@ -1,7 +1,5 @@
 """Deadlines on the monotonic clock."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from peerster._clock import monotonic_ns

@@ -7,8 +7,6 @@ Each replacement is a ``_Redirect``, which chooses on every call between the ori
 thread. Other threads are therefore unaffected, and a ``_Redirect`` that the program has saved remains correct.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import socket

@@ -3,8 +3,6 @@
 See "Processes that exit" in clients/README.md.
 """
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import threading

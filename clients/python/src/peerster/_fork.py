@@ -4,8 +4,6 @@ A worker inherits the pipe whose end tells a program to exit, so it closes its c
 parent's objects, whose cleanup code would run when the worker exits. Those objects do nothing when they are closed.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import shutil

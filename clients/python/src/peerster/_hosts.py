@@ -1,7 +1,5 @@
 """Decides whether two API addresses belong to different machines. The Go and TypeScript clients use the same rules."""
 
-from __future__ import annotations
-
 import re
 import socket
 

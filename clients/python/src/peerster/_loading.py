@@ -4,8 +4,6 @@ The copies keep their ordinary names, because a pickle that one node creates mus
 Invariant: ``sys.modules`` contains the copies of an instance only while the code of that instance runs.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import os

@@ -4,8 +4,6 @@ The records are observed through the record factory. A handler on the root logge
 propagate, and would disable ``logging.basicConfig`` and ``logging.lastResort``, which changes what a program prints.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 import threading

@@ -1,7 +1,5 @@
 """The environment variables with which another process finds a node: ``Node.env`` and ``Node.from_env``."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import re

@@ -1,7 +1,5 @@
 """Locates the Peerster program and manages it as a child process."""
 
-from __future__ import annotations
-
 import json
 import os
 import select

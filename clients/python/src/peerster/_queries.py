@@ -1,7 +1,5 @@
 """Queries for ``Network.explain``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from peerster import _requests as to

@@ -1,7 +1,5 @@
 """Finds the references that modules have saved to certain functions, for example with ``from time import time``."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator, Mapping
 from types import CellType, FunctionType
 from typing import Any

@@ -4,8 +4,6 @@ The type annotations of a dataclass drive the conversion. Each field is read fro
 and a field annotated ``X | None`` is None if the protobuf field is unset.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime, timedelta, timezone
@@ -13,7 +11,7 @@ from enum import Enum
 from functools import cache, partial
 from operator import attrgetter
 from types import NoneType
-from typing import Any, TypeVar, get_args, get_origin, get_type_hints
+from typing import Any, get_args, get_origin, get_type_hints
 
 from google.protobuf.message import Message as ProtoMessage
 
@@ -23,12 +21,11 @@ from peerster.enums import FaultKind, NetworkEventKind
 from peerster.v1 import node_pb2 as pb
 from peerster.v1alpha import network_pb2 as npb
 
-Model = TypeVar("Model")
 _Converter = Callable[[Any], Any]
 _UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 
-def convert(model: type[Model], message: ProtoMessage, **overrides: object) -> Model:
+def convert[Model](model: type[Model], message: ProtoMessage, **overrides: object) -> Model:
     """Builds a dataclass from a protobuf message. ``overrides`` supplies the fields that the message does not have."""
     readers = _field_readers(model, type(message))  # type: ignore[arg-type]
     # The constructor of a frozen dataclass makes one call per field, which takes longer than reading the fields.

@@ -1,7 +1,5 @@
 """Position tracking and deduplication for watches. Performs no I/O, so both clients share it."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Runs ``peerster network sweep`` on a pseudoterminal and forwards its progress."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Converts a list of links or a networkx graph to the topology of a request. networkx is never imported."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from datetime import timedelta

@@ -4,8 +4,6 @@ Every member is also a string, so ``Engine.LOCAL == "local"`` is true and option
 represents a field that is unset or a value that this version of the client does not recognize.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The client's error type, and the translation of gRPC errors to that type."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager

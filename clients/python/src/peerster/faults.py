@@ -8,8 +8,6 @@ Example:
     network.add_faults(faults.delay(0.2, between=("n1", "n2")))
 """
 
-from __future__ import annotations
-
 from peerster import _requests as to
 from peerster._requests import Nodes, Seconds
 from peerster.v1alpha import network_pb2 as pb

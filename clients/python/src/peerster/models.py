@@ -5,8 +5,6 @@ timezone-aware datetimes in UTC, and a version vector maps each origin to the hi
 rumor. Its keys are node names, or ``name@epoch`` if a name has several epochs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 

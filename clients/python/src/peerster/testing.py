@@ -5,8 +5,6 @@ Example:
         network = peerster_network("ring", nodes=5)
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os
@@ -15,7 +13,7 @@ import traceback
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Protocol, TypedDict, TypeVar, Unpack
+from typing import Any, Protocol, TypedDict, Unpack
 from urllib.parse import quote
 
 from peerster import aio
@@ -83,10 +81,8 @@ class StartAioNetwork(Protocol):
 
 _POLL_INTERVAL_SECONDS = 0.01
 
-_Result = TypeVar("_Result")
 
-
-def eventually(condition: Callable[[], _Result], timeout: Seconds = 10.0) -> _Result:
+def eventually[Result](condition: Callable[[], Result], timeout: Seconds = 10.0) -> Result:
     """Calls ``condition`` every 10 ms until it returns a true value, and returns that value.
 
     Polling does not advance an emulated network, so call ``await_converged`` or ``advance`` first.

@@ -3,8 +3,6 @@
 This package is separate from ``peerster`` so that the command starts without importing gRPC.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

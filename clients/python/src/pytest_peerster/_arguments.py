@@ -3,8 +3,6 @@
 pytest has no public API that lists its options, so this module reads private attributes of the parser.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

@@ -5,8 +5,6 @@ The digests of several networks are separated by commas, in the order of creatio
 networks of Hypothesis examples are not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Owners hold only synchronous clients, because failure reports and teardown run after a test's event loop has closed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

@@ -4,8 +4,6 @@ Every process reads the cache at its start. Changes travel with the tests' repor
 pytest-xdist writes them.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Finds the nodes that have exited unexpectedly or have violated the protocol, so that their test fails."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple

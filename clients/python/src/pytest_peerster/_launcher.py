@@ -1,7 +1,5 @@
 """The command that starts this installation of pytest in the user's shell."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The plugin's options. A flag overrides its environment variable, and empty values are ignored."""
 
-from __future__ import annotations
-
 import os
 import random
 import re

@@ -4,8 +4,6 @@ A new resource belongs to the fixture that is being set up, or else to the curre
 current test. The resource stops when its owner ends.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ pytest also loads this module in projects that do not use Peerster, so the clien
 fixture is used.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Repetitions of a test, their seeds, and the command that replays one repetition."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

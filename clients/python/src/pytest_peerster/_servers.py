@@ -5,8 +5,6 @@ or environment. A retired server stops when its last network closes, because a f
 using it.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import threading

@@ -4,8 +4,6 @@ The argument selects the client: ``sync`` or ``asyncio``. Each command is a coro
 synchronous client, that coroutine never suspends, and a thread runs it to its end.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import inspect

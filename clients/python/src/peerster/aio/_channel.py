@@ -1,13 +1,11 @@
 """Helpers for unary, paginated and streaming RPCs. All helpers raise PeersterError."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextvars import ContextVar
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Protocol, cast
 from urllib.parse import quote
 from weakref import WeakMethod
 
@@ -35,8 +33,6 @@ if TYPE_CHECKING:
     from peerster.aio._grpc import StreamUnaryMultiCallable, UnaryStreamMultiCallable, UnaryUnaryMultiCallable
 
 Metadata = tuple[tuple[str, str], ...]
-In = TypeVar("In")
-Out = TypeVar("Out")
 
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
@@ -115,7 +111,7 @@ def build_metadata(token: str, node: str | None = None, network: str | None = No
     return (*authorization, *((f"peerster-{key}", quote(name)) for key, name in names.items()))  # Metadata is ASCII.
 
 
-async def call(
+async def call[In, Out](
     method: UnaryUnaryMultiCallable[In, Out],
     request: In,
     metadata: Metadata,
@@ -131,7 +127,7 @@ async def call(
             return response
 
 
-async def poll_watch(
+async def poll_watch[In, Out](
     method: UnaryUnaryMultiCallable[In, Out],
     request: In,
     metadata: Metadata,
@@ -151,7 +147,7 @@ async def poll_watch(
         return response, any(key == _WATCH_READY_TRAILER_KEY for key, _ in trailers or ())
 
 
-async def _call_directly(
+async def _call_directly[In, Out](
     invoke: Any, method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None
 ) -> tuple[Out, Any]:
     """Makes a unary call outside the stream of any event loop, and returns its response and its trailers."""
@@ -194,11 +190,7 @@ class _ListResponse(Protocol):
     next_page_token: str
 
 
-PageRequest = TypeVar("PageRequest", bound=_ListRequest)
-Page = TypeVar("Page", bound=_ListResponse)
-
-
-async def pages(
+async def pages[PageRequest: _ListRequest, Page: _ListResponse](
     method: UnaryUnaryMultiCallable[PageRequest, Page], request: PageRequest, metadata: Metadata
 ) -> AsyncIterator[Page]:
     """Yields every page of a list RPC."""
@@ -210,7 +202,7 @@ async def pages(
         request.page_token = page.next_page_token
 
 
-async def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
+async def upload[In, Out](method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
     """Makes a client-streaming call without a timeout. If ``requests`` fails, cancels the call and raises that error."""
     failures: list[Exception] = []
 
@@ -233,7 +225,7 @@ async def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[I
     raise failures[0]
 
 
-class Stream(AsyncIterator[Out], Generic[Out]):
+class Stream[Out](AsyncIterator[Out]):
     """An iterator over the responses of a server-streaming call. The stream remains usable after TIMED_OUT.
 
     Read and store a response within one ``defer_interrupts`` context, so that an interrupt cannot drop the response.
@@ -254,7 +246,7 @@ class Stream(AsyncIterator[Out], Generic[Out]):
         self._closed = False
 
     @classmethod
-    def open(
+    def open[In](
         cls,
         method: UnaryStreamMultiCallable[In, Out],
         request: In,
@@ -310,7 +302,7 @@ class Stream(AsyncIterator[Out], Generic[Out]):
         self._reader.close()
 
 
-class ItemStream(AsyncIterator[Out], Generic[Out]):
+class ItemStream[Out](AsyncIterator[Out]):
     """An iterator over the items that a subclass extracts from each response. An interrupted read loses no item."""
 
     def __init__(self, responses: Stream[Any]) -> None:
@@ -332,7 +324,7 @@ class ItemStream(AsyncIterator[Out], Generic[Out]):
         """Adds the items of a response to the buffer."""
 
 
-def take_first(items: deque[Out]) -> Out:
+def take_first[Out](items: deque[Out]) -> Out:
     """Like ``popleft``, but makes no call after the removal, because CPython runs signal handlers after each call."""
     item = items[0]
     del items[0]

@@ -1,7 +1,5 @@
 """The two sources of events for an ``EventLoop``. Both respond to the requests of NetworkService.RunEventLoop."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from math import inf

@@ -1,7 +1,5 @@
 """Handlers that can be suspended, for the asyncio client. ``peerster.sync._fiber`` defines the same names."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import types
@@ -9,10 +7,7 @@ import warnings
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import AbstractContextManager
 from functools import partial
-from typing import Any, Generic, TypeVar
-
-Request = TypeVar("Request")
-Reply = TypeVar("Reply")
+from typing import Any
 
 _SLOW_HANDLER_SECONDS = 5.0
 """Real time after which a handler that waits for something other than its scheduler is probably stuck."""
@@ -20,7 +15,7 @@ _CANCELLATION_ITERATIONS = 10
 """Iterations of the asyncio loop that a canceled task gets to end before it counts as left over."""
 
 
-class Fiber(Generic[Request, Reply]):
+class Fiber[Request, Reply]:
     """A function that hands requests to its scheduler. Concurrent requests, as from ``gather``, are served in turn."""
 
     def __init__(self, function: Callable[[], Awaitable[None]], scope: AbstractContextManager[None]) -> None:

@@ -1,12 +1,10 @@
 """gRPC primitives for the asyncio client. ``peerster.sync._grpc`` defines the same names."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Protocol, cast
 
 import grpc
 import grpc.aio
@@ -32,15 +30,12 @@ Lock = asyncio.Lock
 sleep = asyncio.sleep
 run_blocking = asyncio.to_thread
 
-In = TypeVar("In")
-Out = TypeVar("Out")
-Out_co = TypeVar("Out_co", covariant=True)
 
-Result: TypeAlias = Awaitable[Out] | Out
+type Result[Out] = Awaitable[Out] | Out
 """Return type of a function that the user supplies, which may be a coroutine function."""
 
-NodeStub: TypeAlias = "NodeServiceAsyncStub"
-NetworkStub: TypeAlias = "NetworkServiceAsyncStub"
+type NodeStub = NodeServiceAsyncStub
+type NetworkStub = NetworkServiceAsyncStub
 
 
 async def close_channel(channel: Channel) -> None:
@@ -74,12 +69,12 @@ def call_if_sync(function: Callable[[], object]) -> None:
     """Does nothing, because a property cannot make an RPC under asyncio. The synchronous client calls ``function``."""
 
 
-async def resolve(result: Result[Out]) -> Out:
+async def resolve[Out](result: Result[Out]) -> Out:
     """Returns the result of a function that the user supplied, and waits for it if necessary."""
     return cast(Out, await result if inspect.isawaitable(result) else result)
 
 
-async def _wait_for_result(call: Awaitable[Out], timeout: float | None = None) -> Out:
+async def _wait_for_result[Out](call: Awaitable[Out], timeout: float | None = None) -> Out:
     """Waits for the result of a call. Cancels it and raises TIMED_OUT after ``timeout`` seconds."""
     pending = asyncio.ensure_future(call)
     try:
@@ -93,18 +88,18 @@ async def _wait_for_result(call: Awaitable[Out], timeout: float | None = None) -
     return pending.result()
 
 
-async def _finish_call(pending: grpc.aio.UnaryUnaryCall[Any, Out]) -> tuple[Out, Any]:
+async def _finish_call[Out](pending: grpc.aio.UnaryUnaryCall[Any, Out]) -> tuple[Out, Any]:
     return await _wait_for_result(pending), await pending.trailing_metadata()
 
 
-async def call_with_deadline(
+async def call_with_deadline[Out](
     method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
 ) -> tuple[Out, Any]:
     """Makes a unary call, and returns its response and its trailers."""
     return await _finish_call(method(request, timeout=timeout, metadata=metadata))
 
 
-async def call_without_deadline(
+async def call_without_deadline[Out](
     method: UnaryUnaryMultiCallable[Any, Out],
     request: object,
     metadata: Any,
@@ -124,10 +119,10 @@ async def call_without_deadline(
         pending.cancel()
 
 
-class ResponseStream(Protocol[Out_co]):
+class ResponseStream[Out](Protocol):
     """A server-streaming call."""
 
-    async def read(self) -> object | Out_co:
+    async def read(self) -> object | Out:
         """Returns the next response, or ``grpc.aio.EOF``."""
 
     def cancel(self) -> object: ...
@@ -135,7 +130,7 @@ class ResponseStream(Protocol[Out_co]):
     def trailing_metadata(self) -> Any: ...
 
 
-async def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = None) -> AsyncIterator[Out]:
+async def iterate_responses[Out](call: ResponseStream[Out], first_timeout: float | None = None) -> AsyncIterator[Out]:
     """Cancels the call and raises TIMED_OUT if the first response takes more than ``first_timeout`` seconds."""
     # Use read() instead of iteration: closing a channel cancels only tasks that wait in a method of the call.
     response = await _wait_for_result(call.read(), first_timeout)
@@ -144,7 +139,7 @@ async def iterate_responses(call: ResponseStream[Out], first_timeout: float | No
         response = await _wait_for_result(call.read())
 
 
-def open_duplex(
+def open_duplex[In, Out](
     method: grpc.aio.StreamStreamMultiCallable[In, Out], metadata: Any
 ) -> tuple[ResponseStream[Out], Callable[[In | None], None]]:
     """Starts a bidirectional call. Also returns a function that sends a request, or None for the end."""

@@ -1,19 +1,14 @@
 """Delays a task's cancellation until the client's state is consistent. ``peerster.sync._interrupts`` has the same names."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import time
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from peerster._clock import monotonic_ns
-
-Parameters = ParamSpec("Parameters")
-Out = TypeVar("Out")
 
 _GRACE_PERIOD_SECONDS = 1.0
 _MAX_CLOCK_OFFSET_SECONDS = 60
@@ -24,7 +19,7 @@ def defer_interrupts() -> AbstractContextManager[None]:
     return nullcontext()
 
 
-async def run_with_checkpoints(
+async def run_with_checkpoints[Out](
     function: Callable[[Callable[[], None]], Awaitable[Out]], wake: Callable[[], object]
 ) -> Out:
     """Calls a function that a cancellation can end only where the function calls its argument, the checkpoint.
@@ -59,13 +54,15 @@ async def run_with_checkpoints(
     return _unwrap(task.result())
 
 
-def _unwrap(result: Out | SystemExit | KeyboardInterrupt) -> Out:
+def _unwrap[Out](result: Out | SystemExit | KeyboardInterrupt) -> Out:
     if isinstance(result, (SystemExit, KeyboardInterrupt)):
         raise result
     return result
 
 
-def uninterrupted(function: Callable[Parameters, Awaitable[Out]]) -> Callable[Parameters, Coroutine[Any, Any, Out]]:
+def uninterrupted[**Parameters, Out](
+    function: Callable[Parameters, Awaitable[Out]],
+) -> Callable[Parameters, Coroutine[Any, Any, Out]]:
     """Decorates a short operation that completes before a cancellation takes effect."""
 
     @wraps(function)

@@ -5,12 +5,10 @@ thread or task therefore receives the responses as they arrive. It pauses while 
 slows down the server.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from traceback import clear_frames
-from typing import Any, Generic, TypeVar, cast
+from typing import Any, cast
 from weakref import finalize
 
 from peerster._deadline import Deadline
@@ -19,14 +17,12 @@ from peerster.aio._grpc import ResponseStream, iterate_responses, start_backgrou
 from peerster.aio._interrupts import Wakeup, defer_interrupts
 from peerster.errors import client_closed
 
-Out = TypeVar("Out")
-
 MAX_READ_AHEAD_BYTES = 4 << 20
 _RESPONSE_OVERHEAD_BYTES = 256
 """Added to the encoded size of each response, so that the limit also applies to many small responses."""
 
 
-class StreamReader(Generic[Out]):
+class StreamReader[Out]:
     """Buffers the responses of one call. A read that times out or is interrupted while it waits loses no response."""
 
     def __init__(

@@ -1,7 +1,5 @@
 """Starts the Peerster program."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

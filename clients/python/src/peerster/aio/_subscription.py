@@ -1,7 +1,5 @@
 """The receiver of a watch: a sequence of gRPC streams, each of which replaces a stream that has failed."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

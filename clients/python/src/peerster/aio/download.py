@@ -1,7 +1,5 @@
 """The progress of a download, and the contents of a file."""
 
-from __future__ import annotations
-
 from peerster._responses import convert
 from peerster.aio._channel import ItemStream, Metadata, Stream
 from peerster.aio._grpc import NodeStub

@@ -1,17 +1,13 @@
 """Streams of trace events and network events."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from types import TracebackType
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from peerster.aio._channel import ItemStream, Stream
 
-Event = TypeVar("Event")
 
-
-class EventStream(ItemStream[Event], Generic[Event]):
+class EventStream[Event](ItemStream[Event]):
     """An iterator over events, returned by ``Node.events`` and ``Network.events``.
 
     If no event arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT and the stream remains

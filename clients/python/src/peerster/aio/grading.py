@@ -1,7 +1,5 @@
 """Grades a gossip program by running a scenario on a network of its nodes."""
 
-from __future__ import annotations
-
 import asyncio  # asyncio only
 import traceback
 from collections import Counter

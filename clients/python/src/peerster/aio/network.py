@@ -5,8 +5,6 @@ RPCs under asyncio. The cache is loaded when the network is opened and updated b
 removes or restarts nodes. The synchronous client also reloads it whenever ``nodes`` is read.
 """
 
-from __future__ import annotations
-
 import copy
 import os
 import sys
@@ -31,7 +29,7 @@ from peerster._program import Process
 from peerster._queries import Query, build_explain_request
 from peerster._requests import NodeRef, Nodes, Seconds
 from peerster._responses import check_sent, convert
-from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
+from peerster.aio._channel import CALL_TIMEOUT_SECONDS, Metadata, Stream, build_metadata, call, pages
 from peerster.aio._grpc import Channel, Lock, call_if_sync, open_channel, run_blocking
 from peerster.aio._interrupts import uninterrupted
 from peerster.aio._start import start_dedicated_server
@@ -824,7 +822,7 @@ class Network:
         self._metadata = build_metadata(self._credentials.token, network=name)
         await self.node_statuses()
 
-    async def _call(
+    async def _call[In, Out](
         self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
     ) -> Out:
         return await call(method, request, self._metadata, timeout)

@@ -1,7 +1,5 @@
 """Streaming results of file searches."""
 
-from __future__ import annotations
-
 from peerster._responses import convert
 from peerster.aio._channel import ItemStream, Metadata, Stream, call
 from peerster.aio._grpc import NodeStub

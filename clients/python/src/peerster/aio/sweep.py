@@ -1,7 +1,5 @@
 """Parameter sweeps over a network file."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack

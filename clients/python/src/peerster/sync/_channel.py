@@ -1,14 +1,12 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Helpers for unary, paginated and streaming RPCs. All helpers raise PeersterError."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator, Callable, Iterator
 from contextvars import ContextVar
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Protocol, cast
 from urllib.parse import quote
 from weakref import WeakMethod
 
@@ -36,8 +34,6 @@ if TYPE_CHECKING:
     from peerster.sync._grpc import StreamUnaryMultiCallable, UnaryStreamMultiCallable, UnaryUnaryMultiCallable
 
 Metadata = tuple[tuple[str, str], ...]
-In = TypeVar("In")
-Out = TypeVar("Out")
 
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
@@ -116,7 +112,7 @@ def build_metadata(token: str, node: str | None = None, network: str | None = No
     return (*authorization, *((f"peerster-{key}", quote(name)) for key, name in names.items()))  # Metadata is ASCII.
 
 
-def call(
+def call[In, Out](
     method: UnaryUnaryMultiCallable[In, Out],
     request: In,
     metadata: Metadata,
@@ -132,7 +128,7 @@ def call(
             return response
 
 
-def poll_watch(
+def poll_watch[In, Out](
     method: UnaryUnaryMultiCallable[In, Out],
     request: In,
     metadata: Metadata,
@@ -152,7 +148,7 @@ def poll_watch(
         return response, any(key == _WATCH_READY_TRAILER_KEY for key, _ in trailers or ())
 
 
-def _call_directly(
+def _call_directly[In, Out](
     invoke: Any, method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None
 ) -> tuple[Out, Any]:
     """Makes a unary call outside the stream of any event loop, and returns its response and its trailers."""
@@ -195,11 +191,7 @@ class _ListResponse(Protocol):
     next_page_token: str
 
 
-PageRequest = TypeVar("PageRequest", bound=_ListRequest)
-Page = TypeVar("Page", bound=_ListResponse)
-
-
-def pages(
+def pages[PageRequest: _ListRequest, Page: _ListResponse](
     method: UnaryUnaryMultiCallable[PageRequest, Page], request: PageRequest, metadata: Metadata
 ) -> Iterator[Page]:
     """Yields every page of a list RPC."""
@@ -211,7 +203,7 @@ def pages(
         request.page_token = page.next_page_token
 
 
-def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
+def upload[In, Out](method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
     """Makes a client-streaming call without a timeout. If ``requests`` fails, cancels the call and raises that error."""
     failures: list[Exception] = []
 
@@ -234,7 +226,7 @@ def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], me
     raise failures[0]
 
 
-class Stream(Iterator[Out], Generic[Out]):
+class Stream[Out](Iterator[Out]):
     """An iterator over the responses of a server-streaming call. The stream remains usable after TIMED_OUT.
 
     Read and store a response within one ``defer_interrupts`` context, so that an interrupt cannot drop the response.
@@ -255,7 +247,7 @@ class Stream(Iterator[Out], Generic[Out]):
         self._closed = False
 
     @classmethod
-    def open(
+    def open[In](
         cls,
         method: UnaryStreamMultiCallable[In, Out],
         request: In,
@@ -311,7 +303,7 @@ class Stream(Iterator[Out], Generic[Out]):
         self._reader.close()
 
 
-class ItemStream(Iterator[Out], Generic[Out]):
+class ItemStream[Out](Iterator[Out]):
     """An iterator over the items that a subclass extracts from each response. An interrupted read loses no item."""
 
     def __init__(self, responses: Stream[Any]) -> None:
@@ -333,7 +325,7 @@ class ItemStream(Iterator[Out], Generic[Out]):
         """Adds the items of a response to the buffer."""
 
 
-def take_first(items: deque[Out]) -> Out:
+def take_first[Out](items: deque[Out]) -> Out:
     """Like ``popleft``, but makes no call after the removal, because CPython runs signal handlers after each call."""
     item = items[0]
     del items[0]

@@ -1,8 +1,6 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """The two sources of events for an ``EventLoop``. Both respond to the requests of NetworkService.RunEventLoop."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from math import inf

@@ -3,20 +3,15 @@
 A greenlet keeps a handler on the caller's thread, so debuggers and thread-bound objects such as SQLite connections work.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from contextvars import copy_context
-from typing import Generic, TypeVar, cast
+from typing import cast
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
-Request = TypeVar("Request")
-Reply = TypeVar("Reply")
 
-
-class Fiber(Generic[Request, Reply]):
+class Fiber[Request, Reply]:
     """A function that hands requests to its scheduler, and continues when the scheduler replies."""
 
     def __init__(self, function: Callable[[], None], scope: AbstractContextManager[None]) -> None:

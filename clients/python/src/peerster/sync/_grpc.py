@@ -1,13 +1,11 @@
 """gRPC primitives for the synchronous client. ``peerster.aio._grpc`` defines the same names."""
 
-from __future__ import annotations
-
 import inspect
 import threading
 from collections.abc import Callable, Iterator
 from itertools import islice
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Annotated, Any, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, Protocol
 
 import grpc
 
@@ -32,11 +30,8 @@ network_stub = NetworkServiceStub
 Channel = grpc.Channel
 Lock = threading.RLock
 
-In = TypeVar("In")
-Out = TypeVar("Out")
-Out_co = TypeVar("Out_co", covariant=True)
 
-Result: TypeAlias = Annotated[Out, "not awaitable"]
+type Result[Out] = Annotated[Out, "not awaitable"]
 """Return type of a function that the user supplies. The asyncio client also accepts coroutine functions."""
 
 
@@ -67,7 +62,7 @@ def sleep(seconds: float) -> None:
         wakeup.wait(remaining)
 
 
-def run_blocking(function: Callable[[], Out]) -> Out:
+def run_blocking[Out](function: Callable[[], Out]) -> Out:
     """Calls a blocking function. The asyncio client calls it on a worker thread."""
     return function()
 
@@ -86,7 +81,7 @@ def call_if_sync(function: Callable[[], object]) -> None:
     function()
 
 
-def resolve(result: Out) -> Out:
+def resolve[Out](result: Out) -> Out:
     """Returns the result of a function that the user supplied. Rejects a coroutine, which would never run."""
     if inspect.iscoroutine(result):
         result.close()
@@ -97,7 +92,7 @@ def resolve(result: Out) -> Out:
     return result
 
 
-def call_with_deadline(
+def call_with_deadline[Out](
     method: UnaryUnaryMultiCallable[Any, Out], request: object, metadata: Any, timeout: float | None
 ) -> tuple[Out, Any]:
     """Makes a unary call, and returns its response and its trailers."""
@@ -105,7 +100,7 @@ def call_with_deadline(
     return response, completed.trailing_metadata()
 
 
-def call_without_deadline(
+def call_without_deadline[Out](
     method: UnaryUnaryMultiCallable[Any, Out],
     request: object,
     metadata: Any,
@@ -132,17 +127,17 @@ def call_without_deadline(
         pending.cancel()
 
 
-class ResponseStream(Protocol[Out_co]):
+class ResponseStream[Out](Protocol):
     """A server-streaming call."""
 
-    def __iter__(self) -> Iterator[Out_co]: ...
+    def __iter__(self) -> Iterator[Out]: ...
 
     def cancel(self) -> object: ...
 
     def trailing_metadata(self) -> Any: ...
 
 
-def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = None) -> Iterator[Out]:
+def iterate_responses[Out](call: ResponseStream[Out], first_timeout: float | None = None) -> Iterator[Out]:
     """Cancels the call and raises TIMED_OUT if the first response takes more than ``first_timeout`` seconds."""
     responses = iter(call)
     if first_timeout is not None:
@@ -161,7 +156,7 @@ def iterate_responses(call: ResponseStream[Out], first_timeout: float | None = N
     yield from responses
 
 
-def open_duplex(
+def open_duplex[In, Out](
     method: grpc.StreamStreamMultiCallable[In, Out], metadata: Any
 ) -> tuple[ResponseStream[Out], Callable[[In | None], None]]:
     """Starts a bidirectional call. Also returns a reentrant function that sends a request, or None for the end."""

@@ -9,8 +9,6 @@ A signal that reaches no safe point within the grace period takes effect anyway,
 end a handler that never returns.
 """
 
-from __future__ import annotations
-
 import _signal  # type: ignore[import-not-found]  # The wrappers in `signal` would slow down every call.
 import _thread
 import signal
@@ -19,10 +17,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import wraps
 from types import FrameType
-from typing import ParamSpec, TypeVar
 
-Parameters = ParamSpec("Parameters")
-Out = TypeVar("Out")
 
 _GRACE_PERIOD_SECONDS = 1.0
 _POLL_INTERVAL_SECONDS = 0.1
@@ -137,7 +132,7 @@ def defer_interrupts() -> AbstractContextManager[None]:
     return _Deferral() if _Deferral.active is None and _is_main_thread() else nullcontext()
 
 
-def run_with_checkpoints(function: Callable[[Callable[[], None]], Out], wake: Callable[[], object]) -> Out:
+def run_with_checkpoints[Out](function: Callable[[Callable[[], None]], Out], wake: Callable[[], object]) -> Out:
     """Calls a function that an interrupt can end only where the function calls its argument, the checkpoint.
 
     An interrupt calls ``wake``, which must be reentrant, so that the function reaches a checkpoint soon.
@@ -149,7 +144,7 @@ def run_with_checkpoints(function: Callable[[Callable[[], None]], Out], wake: Ca
         return function(deferral.deliver)
 
 
-def uninterrupted(function: Callable[Parameters, Out]) -> Callable[Parameters, Out]:
+def uninterrupted[**Parameters, Out](function: Callable[Parameters, Out]) -> Callable[Parameters, Out]:
     """Decorates a short operation that completes before an interrupt takes effect."""
 
     @wraps(function)

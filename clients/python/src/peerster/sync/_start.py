@@ -1,8 +1,6 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Starts the Peerster program."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 

@@ -1,8 +1,6 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """The receiver of a watch: a sequence of gRPC streams, each of which replaces a stream that has failed."""
 
-from __future__ import annotations
-
 import uuid
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

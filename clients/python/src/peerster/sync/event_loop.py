@@ -8,8 +8,6 @@ The outputs of handlers, which are best-effort sends, log lines and errors, trav
 server has all outputs and consumed events before a run ends, and before the run makes a call outside the loop's stream.
 """
 
-from __future__ import annotations
-
 import inspect
 import itertools
 import threading
@@ -22,7 +20,7 @@ from functools import partial
 from logging import LogRecord
 from random import Random
 from types import MappingProxyType, TracebackType
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 from weakref import WeakMethod
 
 import grpc
@@ -56,8 +54,6 @@ from peerster.history import History, Model, register
 from peerster.models import MemberChange, MemberSnapshot, Message
 from peerster.v1 import node_pb2
 from peerster.v1alpha import network_pb2 as pb
-
-Instance = TypeVar("Instance")
 
 _MODELS: dict[str, type] = {"message": Message, "member_snapshot": MemberSnapshot, "member_change": MemberChange}
 _MAX_PAYLOAD_BYTES = 8_192
@@ -358,7 +354,9 @@ class EventLoop:
             self._abort(task_id)
         self._release(*self._apps.values())
 
-    def start(self, factory: Callable[[Application], Result[Instance]], *nodes: Nodes) -> Mapping[str, Instance]:
+    def start[Instance](
+        self, factory: Callable[[Application], Result[Instance]], *nodes: Nodes
+    ) -> Mapping[str, Instance]:
         """Starts an application on each selected node that is up, and again whenever one of the nodes restarts.
 
         The loop runs until the factories have returned. In a handler, the applications start after that handler.

@@ -1,8 +1,6 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Streaming results of file searches."""
 
-from __future__ import annotations
-
 from peerster._responses import convert
 from peerster.sync._channel import ItemStream, Metadata, Stream, call
 from peerster.sync._grpc import NodeStub

@@ -1,8 +1,6 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """Parameter sweeps over a network file."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack

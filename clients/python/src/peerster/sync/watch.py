@@ -10,14 +10,12 @@ Whenever the buffer is empty, the read acts on the receiver's status and then wa
 clients share these steps. See the overview of clients/typescript/src/subscription.ts.
 """
 
-from __future__ import annotations
-
 import copy
 from abc import abstractmethod
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Self, TypeVar, cast
+from typing import Self, cast
 
 from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration, timeout_seconds
@@ -45,10 +43,8 @@ EXPLAIN_TIMEOUT_SECONDS = 1.0
 POLL_RETRY_INTERVAL_SECONDS = 0.25
 """Time after which a failed poll is repeated. The failure usually ends the stream sooner."""
 
-_Item = TypeVar("_Item")
 
-
-class _Loop(Iterator[_Item]):
+class _Loop[_Item](Iterator[_Item]):
     """The iterator of a loop over a watch."""
 
     def __init__(self, watch: _BaseWatch[_Item]) -> None:
@@ -58,7 +54,7 @@ class _Loop(Iterator[_Item]):
         return self._watch._read(is_loop=True)
 
 
-class _BaseWatch(Iterator[_Item]):
+class _BaseWatch[_Item](Iterator[_Item]):
     """The reads of a watch. Its state follows the updates that it has taken, so the receiver never changes it."""
 
     def __init__(self, client: Client, timeout: Seconds | None, advance_time: bool | None) -> None:
