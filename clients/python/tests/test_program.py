@@ -72,7 +72,7 @@ def test_unusable_node_js_is_reported_unless_the_extra_is_installed(
 
 
 def test_first_supported_node_js_on_the_path_is_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    for directory, version in [("old", "v18.19.0"), ("new", "v22.12.0")]:
+    for directory, version in [("old", "v18.19.0"), ("new", "v26.7.0")]:
         (tmp_path / directory).mkdir()
         (tmp_path / directory / "node").write_text(f"#!/bin/sh\necho {version}\n")
         (tmp_path / directory / "node").chmod(0o700)
