@@ -1,6 +1,6 @@
 // `peerster watch`: streams the messages that a node accepts.
 
-import { NodeMessage } from '../../gen/peerster/v1/node.js';
+import { MessageKind, NodeMessage } from '../../gen/peerster/v1/node.js';
 import { OriginFormatter } from '../../text/origin.js';
 import {
   JSON_OPTION,
@@ -31,6 +31,9 @@ interface WatchFlags extends NodeClientFlags, FilterFlags {
   readonly timeout?: number;
 }
 
+/** The entries that report missing messages, and therefore pass most filters. */
+const NOTICE_KINDS = [MessageKind.MESSAGE_KIND_GAP, MessageKind.MESSAGE_KIND_RESET, MessageKind.MESSAGE_KIND_TRUNCATED];
+
 const WATCH_EXAMPLES = [
   'peerster watch',
   'peerster watch --from-beginning --json | jq -r .text',
@@ -60,7 +63,10 @@ export const watchCommand = commanderCommand((io) =>
     .option(...TOPIC_FILTER_OPTION)
     .addOption(TEXT_FILTER_OPTION)
     .addOption(
-      new Option('--count <n>', 'exit after this many entries')
+      new Option(
+        '--count <n>',
+        'exit after this many messages; notices such as resets and gaps do not count, except for gaps with --kind gap',
+      )
         .argParser(integerParser(1, Number.MAX_SAFE_INTEGER))
         .overridable(),
     )
@@ -80,7 +86,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
   const { count, timeout, address } = flags;
   const options = terminalWatchOptions('watch', flags, io);
   const deadline = timeout === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeout * 1_000));
-  let [printedCount, hasSubscribed] = [0, false];
+  let [matchCount, hasSubscribed] = [0, false];
   await withNodeConnection(flags, async (node) => {
     const messages = node.watch({
       from: flags.fromBeginning ? 'beginning' : 'now',
@@ -97,10 +103,11 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
     for await (const message of messages) {
       io.out(flags.json ? formatJsonMessage(NodeMessage, message) : formatMessage(message, origins));
       await flushOutput(io);
-      if (++printedCount === count) break;
+      const isAwaited = !NOTICE_KINDS.includes(message.kind) || message.kind === filter.kind;
+      if (isAwaited && ++matchCount === count) break;
     }
   });
   if (deadline?.aborted && !hasSubscribed) throw new Error(`${address} did not answer within ${timeout} s`);
-  if (count !== undefined && printedCount < count)
-    throw new Error(`received ${printedCount} of ${count} entries${deadline?.aborted ? ` within ${timeout} s` : ''}`);
+  if (count !== undefined && matchCount < count)
+    throw new Error(`received ${matchCount} of ${count} messages${deadline?.aborted ? ` within ${timeout} s` : ''}`);
 }

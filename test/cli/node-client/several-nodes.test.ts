@@ -91,14 +91,21 @@ describe('peerster watch', () => {
   const watch = (address: string, ...flags: string[]) =>
     run('watch', '--address', address, '--from-beginning', ...flags);
 
-  test('watch --count exits after that many entries', async () => {
+  test('watch --count exits after that many messages', async () => {
     const { status, io } = await watch(addresses[0], '--count', '1', '--timeout', '1h');
     expect([status, io.stdout]).toEqual([0, expect.stringMatching(/^.*one\n$/)]);
   });
 
+  test('watch --count does not count a reset', async () => {
+    const { stdout } = (await watch(addresses[0], '--count', '1', '--json')).io;
+    const flags = ['--resume-token', JSON.parse(stdout).resumeToken, '--count', '1'];
+    const { status, io } = await run('watch', '--address', addresses[1], ...flags);
+    expect([status, io.stdout]).toEqual([0, expect.stringMatching(/^.*reset.*\n.*one\n$/i)]);
+  });
+
   test.each([
     { flags: [], status: 0, lastLine: 'watching' },
-    { flags: ['--count', '3'], status: 1, lastLine: 'received 2 of 3 entries within 60 s' },
+    { flags: ['--count', '3'], status: 1, lastLine: 'received 2 of 3 messages within 60 s' },
   ])('watch --timeout exits with status $status after $flags', async ({ flags, status, lastLine }) => {
     const deadline = new AbortController();
     vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(deadline.signal);
