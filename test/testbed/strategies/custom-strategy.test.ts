@@ -151,7 +151,8 @@ describe('custom strategies', () => {
       /undefined\.ts: the strategy must be an object such as \{ onRumor\(rumor, from\) \{ … \} \}, got undefined$/,
     ],
   ])('a strategy that %s fails the run with an error that names its source file', async (what, text, message) => {
-    await expect(run(write(`${what.split(' ').at(-1)}.ts`, text))).rejects.toThrow(message);
+    const { result } = await run(write(`${what.split(' ').at(-1)}.ts`, text));
+    expect(result).toMatchObject({ outcome: 'FAIL', failures: [expect.stringMatching(message)] });
   });
 
   test.each([
@@ -160,7 +161,9 @@ describe('custom strategies', () => {
     ['async-timer.ts', 'export default (node) => {\n  node.after(10, async () => {});\n  return {};\n};\n'],
   ])('an async strategy function is rejected because its errors could not be caught: %s', async (name, text) => {
     const path = write(name, text);
-    await expect(run(path)).rejects.toThrow(/\.ts: strategy functions must not be async or return a promise/);
+    expect((await run(path)).result.failures).toEqual([
+      expect.stringMatching(/\.ts: strategy functions must not be async or return a promise/),
+    ]);
   });
 
   test.each([

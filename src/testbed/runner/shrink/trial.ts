@@ -213,6 +213,7 @@ export async function runTrial(
     const assertions = [...(hasViolation() ? violationsToAssertions(run) : []), ...scenario.assertions];
     const failedAssertions = assertions.flatMap((assertion) => failureOf(assertion, run, paths) ?? []);
     const endedAt = paths.end - run.warmUpEnd;
+    if (network.strategyError !== undefined) return { ...classifyError(network.strategyError), endedAt };
     const crashes = hasExternalNodes(scenario) ? classifyProgramFailures(await network.finish(signal)) : [];
     if (network.failure !== undefined && crashes.length === 0) throw network.failure;
     const failures = stopAtFirstViolation ? [...crashes, ...failedAssertions] : [...failedAssertions, ...crashes];

@@ -52,7 +52,7 @@ interface SweepRunRequest {
   readonly seed: number;
 }
 
-/** Executes one sweep run. Propagates errors from `openNetwork` and `ScenarioRunner.run`. */
+/** Executes one sweep run. Propagates errors from `openNetwork`, `ScenarioRunner.run` and a custom strategy. */
 export const SWEEP_TASK: Task<SweepRunRequest, SweepRun> = { name: 'sweep', execute: executeSweepRun };
 
 async function executeSweepRun(
@@ -64,6 +64,10 @@ async function executeSweepRun(
     seed,
     runs: 1,
     signal,
+    // A sweep succeeds whatever the outcomes are, and the figures of an aborted run would distort its tables.
+    onRunEnd: ({ strategyError }) => {
+      if (strategyError !== undefined) throw strategyError;
+    },
   });
   const { report, assertionResults, result } = runs[0];
   const failed = assertionResults.filter(({ passed }) => !passed).map(({ assertion }) => assertion);
