@@ -46,7 +46,6 @@ interface StoreCallbacks {
   onFailure(error: Error): void;
 }
 
-const CLOSED_ERROR = new Error('the node is closing');
 const ERASED_SLOT = Buffer.alloc(CHUNK_BYTES);
 
 interface Page {
@@ -123,7 +122,7 @@ export class BlockStore {
     clearTimeout(this.saveTimer);
     this.saveTimer = undefined;
     await this.saveSlots(this.slots);
-    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+    this.checkOpen();
     try {
       this.volume.journal?.save();
     } catch (error) {
@@ -139,6 +138,7 @@ export class BlockStore {
     return this.withStableSlots(async () => {
       await this.saveAll();
       const { journal } = this.volume;
+      this.checkOpen();
       if (journal !== undefined) await Promise.all([this.file.sync(), journal.sync()]).catch(throwUnwritable);
     });
   }
@@ -185,7 +185,7 @@ export class BlockStore {
       // No `await` may separate this line from the sweep, because a block that is looked up in between would be lost.
       this.marks = undefined;
     }
-    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+    this.checkOpen();
     const { blocks } = this.volume;
     const removed = blocks.removeUnreferenced((slot) => marks[slot] === 0);
     this.removedCount += removed.length;
@@ -195,13 +195,14 @@ export class BlockStore {
     const isDue = freed >= Math.min(COMPACTION_THRESHOLD.fraction * this.slots, COMPACTION_THRESHOLD.slots);
     // If erasing fails, the disk may be full, and then even a small compaction helps.
     if (!isDue && (await this.erase(removed))) return;
-    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+    this.checkOpen();
     const work = this.compact();
     this.compaction = work.catch(() => {}).then(() => this.endCompaction());
     await this.compaction;
-    await work.catch((error: Error) =>
-      error instanceof PeersterError ? Promise.reject(error) : throwUnwritable(error),
-    );
+    await work.catch((error: Error) => {
+      this.checkOpen();
+      return error instanceof PeersterError ? Promise.reject(error) : throwUnwritable(error);
+    });
   }
 
   /**
@@ -277,7 +278,7 @@ export class BlockStore {
       const at = slot * CHUNK_BYTES + from + done;
       const part = target.subarray(done, done + PAGE_BYTES - (at % PAGE_BYTES));
       const page = this.pages.get(Math.floor(at / PAGE_BYTES));
-      if (this.isClosed) throwUnreadable(CLOSED_ERROR);
+      this.checkOpen();
       if (page !== undefined && page.loading === undefined) page.bytes.copy(part, 0, at % PAGE_BYTES);
       else await this.file.read(part, at).catch(throwUnreadable);
       done += part.length;
@@ -370,7 +371,7 @@ export class BlockStore {
       const [from, to] = [moved[at] as number, free[at] as number];
       count = 1;
       while (count < SLOTS_PER_PAGE && moved[at + count] === from + count && free[at + count] === to + count) count++;
-      if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+      this.checkOpen();
       const blocks = buffer.subarray(0, count * CHUNK_BYTES);
       await this.file.read(blocks, from * CHUNK_BYTES);
       await this.file.write(blocks, to * CHUNK_BYTES);
@@ -392,6 +393,11 @@ export class BlockStore {
     this.postponed.clear();
     for (const [hash, bytes] of postponed) this.put(hash, bytes);
     if (this.hasCapacity) queueMicrotask(() => this.callbacks.onDrain());
+  }
+
+  /** Throws CLOSED if the store is closed. A stop that interrupts a call is not a failure of the disk. */
+  checkOpen(): void {
+    if (this.isClosed) throw new PeersterError('CLOSED', 'the node is closing');
   }
 
   private get firstUnsavedPage(): number {
@@ -419,7 +425,7 @@ export class BlockStore {
   private async saveSlots(end: number): Promise<void> {
     while (this.savedSlots < Math.min(end, this.slots) && !this.isClosed)
       await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));
-    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
+    this.checkOpen();
   }
 
   /** Writes the unsaved slots of the first dirty page. Rejects with DISK_FAILED. */

@@ -118,8 +118,7 @@ describe('BlockStore', () => {
     await closing.close();
     expect([await waiting, await read(first, closing)]).toEqual([undefined, undefined]);
     expect(await captureAsyncError(closing.copy(0, 0, Buffer.alloc(1)))).toMatchObject({
-      code: 'DISK_FAILED',
-      message: 'cannot read from the chunk store: the node is closing',
+      code: 'CLOSED',
     });
   });
 
