@@ -86,7 +86,7 @@ def test_randomness_follows_the_seed_the_node_and_the_start(create_network: Star
             random.seed(0)
             secure = random.SystemRandom().random(), secrets.token_hex(), os.urandom(8), uuid.uuid4()
             assert random.random() == random.Random(0).random()
-            rows.append(plain + secure)
+            rows.append((*plain, *secure, uuid.uuid1(), uuid.uuid6(), uuid.uuid7()))
 
         rows: list[tuple[object, ...]] = []
         with create_network(None, nodes=2, join="n1", seed=seed) as network, EventLoop(network) as loop:
@@ -97,7 +97,7 @@ def test_randomness_follows_the_seed_the_node_and_the_start(create_network: Star
 
     state, first = random.getstate(), draw(1)
     assert draw(1) == first
-    assert [len(set(column)) for column in zip(*first, *draw(2), strict=True)] == [6] * 8
+    assert [len(set(column)) for column in zip(*first, *draw(2), strict=True)] == [6] * 11
     assert random.getstate() == state
 
 

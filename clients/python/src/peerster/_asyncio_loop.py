@@ -70,7 +70,7 @@ def asyncio_application[Result](
     handles causes HANDLER_FAILED.
 
     In virtual time, the application's code also gets network time from the ``time`` module, and seeded values from
-    ``random``, ``secrets``, ``os.urandom`` and ``uuid.uuid4``. The values differ between nodes and between restarts.
+    ``random``, ``secrets``, ``os.urandom`` and ``uuid``. The values differ between nodes and between restarts.
     ``datetime.now`` stays real. The test's own code and other threads are not affected.
 
     The details are as follows:

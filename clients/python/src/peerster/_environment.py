@@ -13,6 +13,7 @@ import socket
 import sys
 import threading
 import time
+import uuid
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -31,6 +32,8 @@ _FORWARDING_MODULES = frozenset({__name__, "random", "secrets", "uuid"})
 """Modules that act on behalf of their caller."""
 _MAX_CLOCK_READS = 1_000_000
 """Number of clock reads in one handler that indicates a busy wait."""
+_UUID_STATE = "_last_timestamp _last_timestamp_v6 _last_timestamp_v7 _last_counter_v7 _generate_time_safe".split()
+"""The variables through which one time-based UUID affects the next, and the system's generator, which has real time."""
 
 
 class Environment:
@@ -60,6 +63,8 @@ class Environment:
         # The generators are separate, so that a program that calls random.seed(0) still gets unique IDs.
         self.random, self.entropy = random.Random(f"{seed}/random"), random.Random(f"{seed}/entropy")
         self.addresses: WeakKeyDictionary[socket.socket, tuple[Any, ...]] = WeakKeyDictionary()
+        host_id = random.Random(f"{seed}/host").getrandbits(48) | 1 << 40  # See RFC 9562, section 6.10.
+        self.uuid_state: dict[str, object] = dict.fromkeys(_UUID_STATE) | {"_node": host_id}
         self.read_count = 0
         with _lock:
             _patches.scan_modules()
@@ -180,6 +185,9 @@ class _Patches:
         self._module_count = 0
         self._places: list[Place] = []
         self._changes: list[tuple[Place, Any, Any]] = []
+        self._real_uuid_state: dict[str, object] = dict.fromkeys([*_UUID_STATE, "_node"])
+        self._uuid_state = self._real_uuid_state
+        """The owner of the values that the module ``uuid`` has now."""
         self._learn_functions()
 
     def _learn_functions(self) -> None:
@@ -219,6 +227,12 @@ class _Patches:
         for place in places:
             if (value := read(place)) is not None:
                 self._change(place, _convert(place, value, lambda each: self.known.get(id(each), each)))
+
+    def select_uuid_state(self, environment: Environment | None) -> None:
+        """Gives each instance of an application the state of ``uuid`` that a process of its own would have."""
+        self._uuid_state.update({name: getattr(uuid, name, None) for name in self._uuid_state})
+        self._uuid_state = environment.uuid_state if environment else self._real_uuid_state
+        vars(uuid).update(self._uuid_state)
 
     def _change(self, place: Place, value: Any) -> None:
         self._changes.append((place, read(place), value))
@@ -262,6 +276,7 @@ def switch_environment(environment: Environment | None) -> None:
         with _lock:
             _patches.thread_count += (environment is not None) - (_thread.environment is not None)
             _thread.environment = environment
+            _patches.select_uuid_state(environment)
             if environment is not None:
                 environment.read_count = 0
                 _patches.install(environment.places)
