@@ -19,6 +19,8 @@ OPTIONS = (
     # By default, channels to one address share a connection, so a new client would inherit an older client's backoff.
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.max_receive_message_length", 64 << 20),
+    # If a stopping node refuses a stream, gRPC's own retry can leave the call blocked for good, even after a cancel.
+    ("grpc.enable_retries", 0),
     # Ignore $http_proxy, as the other Peerster clients do.
     ("grpc.enable_http_proxy", 0),
     # Detect a hung or unreachable server within 30 seconds, but tolerate a server that is busy for 20 seconds.
