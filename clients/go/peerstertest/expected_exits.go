@@ -4,11 +4,15 @@
 // its own, and package peerster reports each use of a connection. When another test takes over the connection, the check
 // lists the failures so far. These lists delimit the span of each test, from its first use until the use that follows its
 // last one. A use by a subtest also counts for its parents, and any other goroutine acts for the latest test.
+//
+// Only a printed stack trace identifies a goroutine, and printing is slow. The check therefore avoids it while the test that
+// has started the node keeps using it, which the test's function shows.
 
 package peerstertest
 
 import (
 	"fmt"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -46,7 +50,8 @@ type expectation struct {
 
 // failureCheck finds the failures of one standalone node or network.
 type failureCheck struct {
-	list func() []nodeFailure
+	list          func() []nodeFailure
+	ownerFunction uintptr // the result of findTestFunction for the owner
 
 	mutex        sync.Mutex       // guards the following fields and all spans
 	owner        *span            // the test that has started the node or the network; its span never ends
@@ -62,7 +67,7 @@ var failureChecks sync.Map
 func newFailureCheck(t TB, node *peerster.Node, list func() []nodeFailure) *failureCheck {
 	owner, _ := identifyTest()
 	whole := &span{}
-	check := &failureCheck{list: list, owner: whole, tests: map[string]*span{owner: whole}, latestTest: whole}
+	check := &failureCheck{list: list, ownerFunction: findTestFunction(), owner: whole, tests: map[string]*span{owner: whole}, latestTest: whole}
 	failureChecks.Store(config.ConnectionOf(node), check)
 	t.Cleanup(func() { failureChecks.Delete(config.ConnectionOf(node)) })
 	return check
@@ -79,13 +84,29 @@ func withCheck(connection *grpc.ClientConn, action func(*failureCheck)) {
 }
 
 func init() {
-	config.OnUse = func(connection *grpc.ClientConn) { withCheck(connection, (*failureCheck).recordUse) }
+	config.OnUse = func(connection *grpc.ClientConn) {
+		withCheck(connection, func(c *failureCheck) {
+			if c.latestTest != c.owner || c.ownerFunction == 0 || c.ownerFunction != findTestFunction() {
+				c.recordUse()
+			}
+		})
+	}
 	config.OnExitExpected = func(node any) {
 		withCheck(config.ConnectionOf(node), func(c *failureCheck) {
 			c.recordUse()
 			c.expectations = append(c.expectations, expectation{node.(*peerster.Node), c.latestTest})
 		})
 	}
+}
+
+// findTestFunction returns the address of the calling test's function, or 0 if the stack is too deep.
+func findTestFunction() uintptr {
+	var callers [64]uintptr
+	count := runtime.Callers(0, callers[:])
+	if count == len(callers) {
+		return 0
+	}
+	return runtime.FuncForPC(callers[count-3] - 1).Entry() // The outermost frames are runtime.goexit and testing.tRunner.
 }
 
 // identifyTest returns the goroutine IDs of the calling test and of its parent, or empty strings on any other goroutine.
