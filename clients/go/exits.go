@@ -25,8 +25,10 @@ type exitMonitor struct {
 	nodeName string // empty for a network server
 	// process changes when a restart has reconnected, so that a call during the restart does not wait for an exit.
 	process atomic.Pointer[program.Process]
-	// stopped is the latest process that the client has killed, shut down or restarted. Reads wait for its successor.
+	// stopped is the latest process that the client has killed or restarted. Reads wait for its successor.
 	stopped atomic.Pointer[program.Process]
+	// asked is the latest process on which the client has called Shutdown. The call may never arrive, so it explains no crash.
+	asked atomic.Pointer[program.Process]
 }
 
 func newExitMonitor(process *program.Process, nodeName string) *exitMonitor {
@@ -104,10 +106,11 @@ func (m *exitMonitor) findCrash() error {
 		return nil
 	}
 	process := m.process.Load()
-	if message := m.describeProcess(process); message != "" && process != m.stopped.Load() {
-		return &Error{Code: codes.Unavailable, Message: message}
+	message := m.describeProcess(process)
+	if message == "" || process == m.stopped.Load() || process == m.asked.Load() && process.HasStopStatus() {
+		return nil
 	}
-	return nil
+	return &Error{Code: codes.Unavailable, Message: message}
 }
 
 // expectRestart makes reads wait although the current process exits.

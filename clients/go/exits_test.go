@@ -3,6 +3,7 @@
 package peerster_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -86,4 +87,18 @@ func TestReadTimeoutNamesKilledNodeOfNetwork(t *testing.T) {
 		}
 		expectTimeout(t, err, ": n2 ")
 	}
+}
+
+func TestUnsentShutdownDoesNotHideCrash(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	node := must(peerster.StartNode(ctx, "alice"))(t)
+	defer node.Close()
+	watch := must(node.Watch(ctx, peerster.WithTimeout(20*time.Second)))(t)
+	canceled, cancel := context.WithCancel(ctx)
+	cancel()
+	_ = node.Shutdown(canceled)
+	peerster.KillProcess(node)
+	_, err := watch.Next()
+	expectExit(t, err, codes.Unavailable, "has exited with signal: killed")
 }

@@ -245,6 +245,9 @@ func (n *Network) AddNode(ctx context.Context, name string, neighbors ...string)
 }
 
 // Remove stops the named nodes permanently. Their names cannot be reused.
+//
+// Remove fails with reason HANDOVER_FAILED if a member of a cluster could not hand over its messages, as in [Node.Shutdown],
+// or with TIMED_OUT if its process hung. The nodes are removed nevertheless.
 func (n *Network) Remove(ctx context.Context, names ...string) error {
 	_, err := n.RPC.RemoveNodes(ctx, &npb.RemoveNodesRequest{Network: n.name, Nodes: selectNodes(names...)})
 	return wrap(err)

@@ -23,6 +23,7 @@ const (
 	ReasonInvalidText          = "INVALID_TEXT"
 	ReasonMemoryBudgetExceeded = "MEMORY_BUDGET_EXCEEDED"
 	ReasonMessageDiscarded     = "MESSAGE_DISCARDED"
+	ReasonMessageSkipped       = "MESSAGE_SKIPPED"
 	ReasonMissingScope         = "MISSING_SCOPE"
 	ReasonNameInUse            = "NAME_IN_USE"
 	ReasonNoRoute              = "NO_ROUTE"

@@ -1,6 +1,6 @@
 // This file converts version vectors to and from the API's entries.
 //
-// A key omits its epoch if the name is unambiguous, but a wait for the vector needs that epoch. A VersionVector is a plain
+// In a test network, a key omits its epoch if the name is unambiguous, but a wait for the vector needs that epoch. A VersionVector is a plain
 // map, so the epoch is recorded under the address of the key's bytes. Copies of the map share those bytes.
 
 package peerster
@@ -19,8 +19,8 @@ import (
 
 var keyWithEpoch = regexp.MustCompile(`^(.+)@([0-9a-f]{16})$`)
 
-// toVector converts the API's entries. A key includes the epoch if the name alone would be ambiguous.
-func toVector(entries []*pb.VersionVectorEntry) VersionVector {
+// toVector converts the API's entries. In a test network, a key omits the epoch if the name is unambiguous.
+func toVector(entries []*pb.VersionVectorEntry, isInNetwork bool) VersionVector {
 	counts := make(map[string]int, len(entries))
 	for _, entry := range entries {
 		counts[entry.Origin]++
@@ -29,7 +29,7 @@ func toVector(entries []*pb.VersionVectorEntry) VersionVector {
 	for _, entry := range entries {
 		key := entry.Origin
 		if entry.GetEpoch() != "" {
-			if counts[key] > 1 || keyWithEpoch.MatchString(key) {
+			if !isInNetwork || counts[key] > 1 || keyWithEpoch.MatchString(key) {
 				key += "@" + entry.GetEpoch()
 			} else {
 				key = newKey(key, entry.GetEpoch())

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -116,7 +117,12 @@ func TestStartedNodeRestartsOnSameAddressesWithItsData(t *testing.T) {
 	address := node.GossipAddress()
 	check(t, node.Restart(ctx))
 	expectEqual(t, must(node.Info(ctx))(t).GossipAddress, address)
-	expectEqual(t, must(node.VersionVector(ctx))(t)["alice"], 1)
+	vector := must(node.VersionVector(ctx))(t)
+	expectEqual(t, len(vector), 1)
+	for key, lastID := range vector {
+		expectEqual(t, strings.HasPrefix(key, "alice@"), true)
+		expectEqual(t, lastID, 1)
+	}
 	expectEqual(t, peerster.ReasonOf(node.Restart(ctx, peerster.KeepMemory())), "UNSUPPORTED")
 
 	remote := connect(t, node.Address())

@@ -6536,6 +6536,7 @@ func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
 //   - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
 //     because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
 //     Only the testbed detects this. A standalone node accepts either message.
+//   - DATA_LOSS (MESSAGE_SKIPPED): `fail_if_skipped` is set, and the node has skipped the rumor.
 type AwaitRumorsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The rumors to wait for. For each entry, the node must have every rumor from `origin` up to `last_id`, which must be
@@ -6551,7 +6552,11 @@ type AwaitRumorsRequest struct {
 	// The limit is 131,072 entries.
 	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	// Optional. The maximum time to wait. If unset, the call waits until its deadline.
-	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// Optional. If true, the call fails if the node has skipped the rumor `last_id` of an entry, because no peer had that
+	// rumor any more. Other skipped rumors always count as received. A node remembers its last 4,096 gaps, and after a
+	// restart those that are still in its log.
+	FailIfSkipped bool `protobuf:"varint,3,opt,name=fail_if_skipped,json=failIfSkipped,proto3" json:"fail_if_skipped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6598,6 +6603,13 @@ func (x *AwaitRumorsRequest) GetTimeout() *durationpb.Duration {
 		return x.Timeout
 	}
 	return nil
+}
+
+func (x *AwaitRumorsRequest) GetFailIfSkipped() bool {
+	if x != nil {
+		return x.FailIfSkipped
+	}
+	return false
 }
 
 // Response message for NodeService.AwaitRumors.
@@ -7603,10 +7615,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x12DeleteFileResponse\"\x19\n" +
 	"\x17GetVersionVectorRequest\"b\n" +
 	"\x18GetVersionVectorResponse\x12F\n" +
-	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\x91\x01\n" +
+	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\xb9\x01\n" +
 	"\x12AwaitRumorsRequest\x12F\n" +
 	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x123\n" +
-	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"]\n" +
+	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12&\n" +
+	"\x0ffail_if_skipped\x18\x03 \x01(\bR\rfailIfSkipped\"]\n" +
 	"\x13AwaitRumorsResponse\x12F\n" +
 	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"B\n" +
 	"\x12WatchEventsRequest\x12,\n" +

@@ -234,8 +234,8 @@ type NodeServiceClient interface {
 	GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error)
 	// Waits until the node has received all rumors up to the given version vector.
 	//
-	// To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
-	// directory also waits until it has stored the rumors, unless its disk is full.
+	// To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned, and set
+	// `fail_if_skipped`. A node with a data directory also waits until it has stored the rumors, unless its disk is full.
 	//
 	// Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
 	// errors.
@@ -774,8 +774,8 @@ type NodeServiceServer interface {
 	GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error)
 	// Waits until the node has received all rumors up to the given version vector.
 	//
-	// To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
-	// directory also waits until it has stored the rumors, unless its disk is full.
+	// To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned, and set
+	// `fail_if_skipped`. A node with a data directory also waits until it has stored the rumors, unless its disk is full.
 	//
 	// Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
 	// errors.

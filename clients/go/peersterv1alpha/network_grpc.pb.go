@@ -152,8 +152,12 @@ type NetworkServiceClient interface {
 	AddNodes(ctx context.Context, in *AddNodesRequest, opts ...grpc.CallOption) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//
-	// With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
-	// stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+	// With membership, a running node first hands over its messages and leaves its cluster. Virtual time advances while
+	// the node has unconfirmed messages. Without membership, the node stops abruptly. To stop any node gracefully, call
+	// NodeService.Shutdown.
+	//
+	// Fails with DATA_LOSS (HANDOVER_FAILED) in the same cases as Shutdown, and with DEADLINE_EXCEEDED (TIMED_OUT) if a
+	// member's process hangs. The metadata `removedNode` names that member. All selected nodes are removed nevertheless.
 	//
 	// The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
 	RemoveNodes(ctx context.Context, in *RemoveNodesRequest, opts ...grpc.CallOption) (*RemoveNodesResponse, error)
@@ -792,8 +796,12 @@ type NetworkServiceServer interface {
 	AddNodes(context.Context, *AddNodesRequest) (*AddNodesResponse, error)
 	// Stops nodes and permanently removes them from the network.
 	//
-	// With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
-	// stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+	// With membership, a running node first hands over its messages and leaves its cluster. Virtual time advances while
+	// the node has unconfirmed messages. Without membership, the node stops abruptly. To stop any node gracefully, call
+	// NodeService.Shutdown.
+	//
+	// Fails with DATA_LOSS (HANDOVER_FAILED) in the same cases as Shutdown, and with DEADLINE_EXCEEDED (TIMED_OUT) if a
+	// member's process hangs. The metadata `removedNode` names that member. All selected nodes are removed nevertheless.
 	//
 	// The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
 	RemoveNodes(context.Context, *RemoveNodesRequest) (*RemoveNodesResponse, error)

@@ -26,6 +26,7 @@ export type ErrorReason =
   | 'INVALID_TEXT'
   | 'MEMORY_BUDGET_EXCEEDED'
   | 'MESSAGE_DISCARDED'
+  | 'MESSAGE_SKIPPED'
   | 'MISSING_SCOPE'
   | 'NAME_IN_USE'
   | 'NO_ROUTE'

@@ -8,6 +8,9 @@ import { PeersterError } from './errors.js';
 /** Maximum wait for the exit of a process whose connection has failed. The connection closes first. */
 const EXIT_TIMEOUT_MS = 1_000;
 
+/** The exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT or SIGTERM. */
+export const STOP_STATUSES: readonly (number | null)[] = [0, 69, 130, 143];
+
 /** Observes one process of a program. */
 export class ExitMonitor {
   /** The name of a standalone node. Undefined for a network server. */
@@ -16,12 +19,15 @@ export class ExitMonitor {
   lastLine = '';
   /** True if the client has killed, shut down or restarted the node, so that reads wait for a new process. */
   mayRestart = false;
+  /** True if the client has called Shutdown. The call may never reach the node, so it explains no crash. */
+  isStopRequested = false;
   private cause: string | undefined;
   private readonly waiters = new Set<() => void>();
 
   /** Records the exit. Call this method after the last line of output. */
   recordExit(status: number | null, signal: string | null): void {
     this.cause = signal === null ? `status ${status}` : `signal ${signal}`;
+    this.mayRestart ||= this.isStopRequested && STOP_STATUSES.includes(status);
     for (const wake of this.waiters) wake();
   }
 

@@ -308,9 +308,15 @@ export class Network implements AsyncDisposable, Iterable<Node> {
    * Removes nodes permanently. Their names cannot be reused.
    *
    * @returns The names of the removed nodes.
+   * @throws {PeersterError} `HANDOVER_FAILED` if a member of a cluster could not hand over its messages, as in
+   *   {@link Node.shutdown}, or `TIMED_OUT` if its process hung. The nodes are removed nevertheless.
    */
   async remove(...nodes: NodeArguments<CallOptions>): Promise<readonly string[]> {
-    const { names } = await this.rpc.removeNodes(...this.toNodesCall(nodes));
+    const { names } = await this.rpc.removeNodes(...this.toNodesCall(nodes)).catch(async (error: unknown) => {
+      // The server attaches the node's name only if it has removed the nodes.
+      if (error instanceof PeersterError && 'removedNode' in error.metadata) await this.nodeStatuses();
+      throw error;
+    });
     for (const name of names) this.names.delete(name);
     return names;
   }
@@ -512,7 +518,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {
     this.checkWait('awaitConverged');
     const request = { network: this.name, timeout: toTimeout(timeout) };
-    return toVersionVector((await this.rpc.awaitConverged(request, options)).versionVector);
+    return toVersionVector((await this.rpc.awaitConverged(request, options)).versionVector, true);
   }
 
   /**

@@ -563,7 +563,7 @@ export class Node implements AsyncDisposable {
 
   /** Returns, for each origin, the highest ID up to which the node has every rumor. */
   async versionVector(options: CallOptions = {}): Promise<VersionVector> {
-    return toVersionVector((await this.rpc.getVersionVector({}, options)).versionVector);
+    return toVersionVector((await this.rpc.getVersionVector({}, options)).versionVector, this.isInNetwork);
   }
 
   /**
@@ -597,7 +597,8 @@ export class Node implements AsyncDisposable {
    *
    * @param message - The result of {@link Node.send} on any node.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms), or `INVALID_REQUEST` for a private or
-   *   simple message. `INVALID_STATE` as in {@link Node.awaitRumors}.
+   *   simple message. `MESSAGE_SKIPPED` if the node has skipped this message because no peer had it any more.
+   *   `INVALID_STATE` as in {@link Node.awaitRumors}.
    */
   async awaitMessage(
     { origin, epoch, id }: Pick<SendMessageResponse, 'origin' | 'epoch' | 'id'>,
@@ -607,6 +608,7 @@ export class Node implements AsyncDisposable {
       {
         versionVector: [{ origin, epoch, lastId: requireInteger('id', id, MAX_RUMOR_ID) }],
         timeout: toTimeout(timeout),
+        failIfSkipped: true,
       },
       options,
     );

@@ -3,15 +3,15 @@
 import type { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
 
 /**
- * Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`.
- * If a name has several epochs because its node has restarted, the keys have the form `name@epoch`. For waits, see
- * `Node.awaitRumors`.
+ * Maps each origin to the highest ID up to which a node has every rumor of that origin. On a standalone node, the keys
+ * have the form `name@epoch`. In a test network, a key is just the name, as in `{ n1: 3 }`, unless the name has several
+ * epochs because its node has restarted. The course mode has no epochs. For waits, see `Node.awaitRumors`.
  */
 export type VersionVector = Readonly<Record<string, number>>;
 
 const KEY_WITH_EPOCH = /^(.+)@([0-9a-f]{16})$/;
 
-/** The epoch of each key of the vectors that the client has returned. Most keys omit their epoch. */
+/** The epoch of each key of the vectors that the client has returned. A key may omit its epoch. */
 const epochsByVector = new WeakMap<VersionVector, ReadonlyMap<string, string | undefined>>();
 
 /** Returns a version vector with the given keys, which remembers the epoch of each entry. */
@@ -21,12 +21,12 @@ export function toKeyedVector(entries: readonly (readonly [key: string, entry: V
   return vector;
 }
 
-/** Converts the API's entries to a version vector. A key includes the epoch if the name alone would be ambiguous. */
-export function toVersionVector(entries: readonly VersionVectorEntry[]): VersionVector {
+/** Converts the API's entries to a version vector. In a test network, a key omits the epoch if the name is unambiguous. */
+export function toVersionVector(entries: readonly VersionVectorEntry[], isInNetwork = false): VersionVector {
   const counts = new Map<string, number>();
   for (const { origin } of entries) counts.set(origin, (counts.get(origin) ?? 0) + 1);
   const keyOf = ({ origin, epoch }: VersionVectorEntry): string =>
-    epoch && (counts.get(origin) !== 1 || KEY_WITH_EPOCH.test(origin)) ? `${origin}@${epoch}` : origin;
+    epoch && (!isInNetwork || counts.get(origin) !== 1 || KEY_WITH_EPOCH.test(origin)) ? `${origin}@${epoch}` : origin;
   return toKeyedVector(entries.filter(({ lastId }) => lastId > 0).map((entry) => [keyOf(entry), entry]));
 }
 

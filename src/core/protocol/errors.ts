@@ -37,6 +37,7 @@ export type ErrorCode =
   | 'DISK_FULL'
   | 'WRITE_FAILED'
   | 'HANDOVER_FAILED'
+  | 'MESSAGE_SKIPPED'
   | 'DOWNLOAD_CANCELED'
   | 'TIMED_OUT'
   | 'UNSUPPORTED'

@@ -38,6 +38,9 @@ const MAX_LINEAR_SEARCH_ORIGINS = 4;
  */
 const TOMBSTONES_PER_ORIGIN = 2;
 
+/** Number of gaps that a node remembers after its log has evicted them. */
+const MAX_REMEMBERED_GAPS = 4_096;
+
 /** The components that keep their own state about origins. `Broadcast` handles these calls. */
 export interface OriginListener {
   /** Called when an origin has a new hole that peers may be able to fill. */
@@ -85,6 +88,8 @@ export abstract class OriginTable {
   private sortedCache: readonly Origin[] | undefined;
   private quota: OriginQuota | undefined;
   private tombstones: Tombstones | undefined;
+  /** The latest gaps, oldest first. Created with the first gap. */
+  private gaps: LoggedGap[] | undefined;
 
   constructor(
     protected readonly context: Context,
@@ -324,6 +329,7 @@ export abstract class OriginTable {
    */
   protected restoreOrigins(restored: RestoredState, firstIds: ReadonlyMap<string, number>): void {
     const { messages, gaps, origins: snapshots } = restored;
+    this.gaps = gaps.length === 0 ? undefined : gaps.slice(-MAX_REMEMBERED_GAPS);
     const nextHops = new Map<string, Peer>();
     for (const { name, nextId, nextHop, publishedAt, isRemoved } of snapshots) {
       if (isRemoved) this.openTombstones().add(name, { nextId, publishedAt, logEnd: messages.get(name)?.logEnd ?? 0 });
@@ -340,6 +346,16 @@ export abstract class OriginTable {
     for (const [name, summary] of messages) if (isKept(name)) this.restoreMessages(name, summary);
     for (const gap of gaps) if (isKept(gap.origin)) this.restoreGap(gap, nextHops.get(gap.origin));
     for (const snapshot of snapshots) if (isKept(snapshot.name)) this.restoreSnapshot(snapshot);
+  }
+
+  /** Returns whether a rumor is in one of the latest gaps. A damaged record is a gap only until a peer repairs it. */
+  hasSkipped(name: string, id: number): boolean {
+    const isInGap = this.gaps?.some(({ origin, firstId, lastId }) => origin === name && firstId <= id && id <= lastId);
+    return isInGap === true && this.find(name)?.retains({ from: id, to: id + 1 }) !== true;
+  }
+
+  protected rememberGap(gap: LoggedGap): void {
+    if ((this.gaps ??= []).push(gap) > MAX_REMEMBERED_GAPS) this.gaps.shift();
   }
 
   private restoreMessages(name: string, { lastId, firstSender, lastSender, publishedAt }: RestoredMessages): void {

@@ -88,6 +88,11 @@ export interface Engine {
   add(scenarioNode: ScenarioNode): Promise<number>;
   /** Removes a node permanently. With membership, a node that is up leaves gracefully, unless it is an attached node. */
   remove(node: number): Promise<void>;
+  /**
+   * Waits until a node that was up before `remove` has handed over its messages. Virtual time advances meanwhile.
+   * Throws HANDOVER_FAILED, or TIMED_OUT if the node hung.
+   */
+  checkHandover(node: number, signal: AbortSignal): Promise<void>;
   crash(node: number): Promise<void>;
   restart(node: number, memory: RestartMemory): Promise<void>;
   /** Throws UNSUPPORTED if the node cannot keep its in-memory state across a crash and a restart. */

@@ -530,6 +530,12 @@ const OTHER_PROVOCATIONS: Record<string, Provocation> = {
   'AwaitRumors TIMED_OUT': on(PLAIN, (client) =>
     client.awaitRumors({ versionVector: FIRST_RUMOR, timeout: SHORT_TIMEOUT }),
   ),
+  'AwaitRumors MESSAGE_SKIPPED': async () => {
+    const { networks, node } = await startTestNetwork('line', 1, { settings: { maxLogEntries: 10 } });
+    for (let count = 0; count < 30; count++) await node('n1').sendMessage({ text: 'x' });
+    await networks.addNodes({ nodes: [{ name: 'n2', neighbors: ['n1'] }] });
+    return errorOf(node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 1 }], failIfSkipped: true }));
+  },
   'AwaitRumors INVALID_STATE': async () => {
     const { networks, node } = await startTestNetwork('line', 2, COURSE);
     await node('n1').sendMessage({ text: 'old', minReplicas: 2 });

@@ -92,11 +92,11 @@ describe('EmbeddedNode', () => {
       receivedFrom: undefined,
       kind: 'rumor',
     });
-    await node.send('two');
+    const { epoch } = await node.send('two');
     expect((await toArray(node.messages())).map(({ text }) => text)).toEqual(['one', 'two']);
     expect((await toArray(node.messages(2))).map(({ offset }) => offset)).toEqual([2]);
     expect(await toArray(node.messages(3))).toEqual([]);
-    expect(node.versionVector()).toEqual({ A: 2 });
+    expect(node.versionVector()).toEqual({ [`A@${epoch}`]: 2 });
   });
 
   test('awaitRumors resolves when a rumor arrives from another node', async () => {

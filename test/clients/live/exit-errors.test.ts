@@ -1,8 +1,11 @@
 // Tests that errors name a started process that has exited. See "Processes that exit" in clients/README.md.
 
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StatusCode } from '../../../clients/typescript/src/index.js';
 import { startNetwork, startNode } from '../../../clients/typescript/src/testing/index.js';
+import { newDirectory } from '../../support/test-directory.js';
 
 const exitError = (message: string) => ({ code: StatusCode.UNAVAILABLE, message: expect.stringContaining(message) });
 
@@ -33,6 +36,23 @@ test('a read waits for a restart after the client has killed the node, and its t
     reason: 'TIMED_OUT',
     message: expect.stringContaining('SIGKILL'),
   });
+});
+
+test('a shutdown that never reached the node does not hide a later crash', async () => {
+  await using node = await startNode();
+  const watch = await node.watch({ timeout: 20_000 });
+  await expect(node.shutdown({ signal: AbortSignal.abort() })).rejects.toMatchObject({ name: 'AbortError' });
+  process.kill(node.program.pid as number, 'SIGKILL');
+  await expect(watch.next()).rejects.toMatchObject(exitError('has exited with signal SIGKILL'));
+});
+
+test('remove reports a member whose process hangs', async () => {
+  const strategy = join(newDirectory(), 'hangs.mjs');
+  const freeze = "process.prependListener('SIGTERM', () => process.kill(process.pid, 'SIGSTOP'))";
+  writeFileSync(strategy, `export default () => { ${freeze}; return {}; };`);
+  const options = { nodes: 2, join: ['n1'], strategy, settings: { drainTimeout: 100 } };
+  await using network = await startNetwork({ ...options, engine: 'processes' });
+  await expect(network.remove('n2')).rejects.toMatchObject({ reason: 'TIMED_OUT', metadata: { removedNode: 'n2' } });
 });
 
 test('a wait reports the status of a node that exits by itself', async () => {

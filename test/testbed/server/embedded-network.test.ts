@@ -68,3 +68,38 @@ test.each(['ann@home', 'ann@0123456789abcdef'])(
     expect(Object.values(await node.awaitRumors(await node.versionVector()))).toEqual([1]);
   },
 );
+
+test('awaitMessage fails only for a skipped message, also after the log has evicted the gap', async () => {
+  const network = await openNetwork({ ...line(2), seed: 1n, settings: { maxLogEntries: 100 } });
+  const [n1, n2] = [network.node('n1'), network.node('n2')];
+  const sendMany = async () => {
+    for (let count = 0; count < 4; count++) await n1.sendBatch(Array(50).fill('later'), { timeout: 60_000 });
+  };
+  const delivered = await n1.send('delivered');
+  await n2.awaitMessage(delivered);
+  await network.partition(['n1'], ['n2']);
+  await network.advance(60_000);
+  const skipped = await n1.send('skipped');
+  await sendMany();
+  await network.heal();
+  await expect(n2.awaitMessage(skipped, { timeout: 120_000 })).rejects.toMatchObject({ reason: 'MESSAGE_SKIPPED' });
+  await sendMany();
+  await n2.awaitMessage(await n1.send('last'));
+  await n2.awaitMessage(delivered);
+  await n2.awaitRumors({ n1: skipped.id });
+  await expect(n2.awaitMessage(skipped)).rejects.toMatchObject({ reason: 'MESSAGE_SKIPPED' });
+});
+
+test('remove reports a failed handover, and removes the member nevertheless', async () => {
+  const network = await openNetwork({ nodes: 3, join: ['n1'], seed: 1n });
+  await network.awaitConverged();
+  await network.node('n2').send('handed over');
+  await network.remove('n2');
+  await network.partition(['n1'], ['n3']);
+  await network.node('n3').send('only copy');
+  await expect(network.remove('n3')).rejects.toMatchObject({
+    reason: 'HANDOVER_FAILED',
+    metadata: { removedNode: 'n3' },
+  });
+  expect(network.nodes.map(({ name }) => name)).toEqual(['n1']);
+});

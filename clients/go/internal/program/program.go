@@ -241,6 +241,11 @@ func (p *Process) isRequested(exit *os.ProcessState) bool {
 	return slices.Contains(stopStatuses, exit.ExitCode()) || p.isKillRequested.Load() && wasKilled(exit)
 }
 
+// HasStopStatus reports whether a request to stop explains the exit status. The program must have exited.
+func (p *Process) HasStopStatus() bool {
+	return slices.Contains(stopStatuses, p.command.ProcessState.ExitCode())
+}
+
 // HasExitedUnasked reports whether the program has failed in a way that no request to stop explains.
 func (p *Process) HasExitedUnasked() bool {
 	select {

@@ -19,6 +19,8 @@ from peerster.errors import PeersterError
 _EXIT_TIMEOUT_SECONDS = 1.0
 """Maximum wait for the exit of a process whose connection has failed. The connection closes first."""
 _POLL_INTERVAL_SECONDS = 0.001
+STOP_STATUSES = (0, 69, 130, 143)
+"""The exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT or SIGTERM."""
 
 
 class ExitMonitor:
@@ -27,13 +29,14 @@ class ExitMonitor:
     Attributes:
         node_name: The name of a standalone node, or an empty string for a network server.
         last_line: The last line of output that is not blank.
-        may_restart: True if the client has killed, shut down or restarted the node, so that reads wait for a new
-            process.
+        may_restart: True if the client has killed or restarted the node, so that reads wait for a new process.
+        is_stop_requested: True if the client has called Shutdown. The call may never reach the node, so it explains no
+            crash.
     """
 
     def __init__(self, child: subprocess.Popen[bytes], node_name: str) -> None:
         self.node_name, self.last_line = node_name, ""
-        self.may_restart = False
+        self.may_restart = self.is_stop_requested = False
         self.output_ended = threading.Event()
         self._child = child
 
@@ -61,6 +64,8 @@ class ExitMonitor:
     def find_crash(self) -> PeersterError | None:
         """Returns the error for a read from a watch if the process has exited and no restart is expected."""
         description = "" if self.may_restart else self.describe()
+        if self.is_stop_requested and self._child.returncode in STOP_STATUSES:
+            return None
         return PeersterError(grpc.StatusCode.UNAVAILABLE, description) if description else None
 
 

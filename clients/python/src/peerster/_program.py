@@ -22,7 +22,7 @@ import grpc
 
 from peerster._credentials import Credentials, credentials_for_program
 from peerster._deadline import Deadline
-from peerster._exits import ExitMonitor
+from peerster._exits import STOP_STATUSES, ExitMonitor
 from peerster._fork import is_inherited, make_temporary_directory, spawn
 from peerster.errors import PeersterError, client_closed
 from peerster_program import INSTALL_HINT, NodeNotFoundError, find_bundle, find_node
@@ -35,8 +35,6 @@ _DRAIN_TIMEOUT_SECONDS = 2.0
 _EXIT_POLL_INTERVAL_SECONDS = 0.005
 _START_TIMEOUT_SECONDS = 20.0
 _KILLED_STATUS = 1 if sys.platform == "win32" else -signal.SIGKILL
-_STOP_STATUSES = (0, 69, 130, 143)
-"""The exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT or SIGTERM."""
 _READY_PREFIX = '{"ready":true'
 
 # Windows ignores start_new_session. A new process group has the same effect on Ctrl-C.
@@ -270,7 +268,7 @@ class Process:
         )
         self._pipe = cast(BufferedReader, self._child.stdout)
         self._is_ready = False
-        self._allowed_statuses: set[int] = set(_STOP_STATUSES)
+        self._allowed_statuses: set[int] = set(STOP_STATUSES)
         self._startup_output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)  # Without the lines of earlier children.
         self._ready_or_exited = threading.Event()
         self._monitor = ExitMonitor(self._child, self.ready_message.get("name", ""))

@@ -37,17 +37,17 @@ def convert[Model](model: type[Model], message: ProtoMessage, **overrides: objec
     return result
 
 
-def version_vector(entries: Sequence[pb.VersionVectorEntry]) -> dict[str, int]:
-    return {key: last_id for key, last_id in _last_ids(entries).items() if last_id > 0}
+def version_vector(entries: Sequence[pb.VersionVectorEntry], *, is_in_network: bool) -> dict[str, int]:
+    return {key: last_id for key, last_id in _last_ids(entries, is_in_network).items() if last_id > 0}
 
 
-def _last_ids(entries: Sequence[pb.VersionVectorEntry]) -> dict[str, int]:
-    """Returns the last ID of each entry. A key includes the epoch if the name alone would be ambiguous."""
+def _last_ids(entries: Sequence[pb.VersionVectorEntry], is_in_network: bool = True) -> dict[str, int]:
+    """Returns the last ID of each entry. In a test network, a key omits the epoch if the name is unambiguous."""
     counts = Counter(entry.origin for entry in entries)
     last_ids = {}
     for entry in entries:
-        needs_epoch = entry.epoch and (counts[entry.origin] > 1 or KEY_WITH_EPOCH.fullmatch(entry.origin))
-        last_ids[f"{entry.origin}@{entry.epoch}" if needs_epoch else entry.origin] = last_id_of(entry)
+        is_clear = is_in_network and counts[entry.origin] == 1 and not KEY_WITH_EPOCH.fullmatch(entry.origin)
+        last_ids[entry.origin if is_clear or not entry.epoch else f"{entry.origin}@{entry.epoch}"] = last_id_of(entry)
     return last_ids
 
 

@@ -33,6 +33,7 @@ ErrorReason = Literal[
     "INVALID_TEXT",
     "MEMORY_BUDGET_EXCEEDED",
     "MESSAGE_DISCARDED",
+    "MESSAGE_SKIPPED",
     "MISSING_SCOPE",
     "NAME_IN_USE",
     "NO_ROUTE",

@@ -16,11 +16,9 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Status } from 'nice-grpc-common';
 import { CLIENT_CLOSED, PeersterError, requireRealNextTick } from '../errors.js';
-import { ExitMonitor } from '../exits.js';
+import { ExitMonitor, STOP_STATUSES } from '../exits.js';
 import { Turns } from '../turns.js';
 
-/** The exit statuses that only a request causes: a graceful stop, a failed handover, and a second SIGINT or SIGTERM. */
-const STOP_STATUSES = [0, 69, 130, 143];
 const MAX_OUTPUT_LINES = 200;
 const READY_TIMEOUT_MS = 20_000;
 const STOP_TIMEOUT_MS = 5_000;

@@ -217,7 +217,7 @@ class ProcessLifecycle implements NodeLifecycle {
   /** Takes no turn, so that `kill` can interrupt the handover. */
   async shutdown(options: CallOptions): Promise<ShutdownResponse> {
     const { pid } = this.program;
-    if (pid !== undefined) this.monitor.mayRestart = true;
+    if (pid !== undefined) this.monitor.isStopRequested = true;
     const awaitExit = async () => (this.program.pid === pid ? this.program.awaitExit() : undefined);
     const response = await this.rpc.shutdown({}, options).catch(async (error: unknown) => {
       // The node also stops after a failed handover.

@@ -11,6 +11,7 @@ import type { Want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { summarize } from '../../../core/rumors/log-entry.js';
 import { withBackpressure } from '../../../node/control/backpressure.js';
+import { checkDrainReport } from '../../../node/control/drain-report.js';
 import type { MessageRequest, NodeInfo } from '../../../node/control/node-control.js';
 import { MemorySegments } from '../../../node/storage/log/memory-segments.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
@@ -141,6 +142,13 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
     if (!isGraceful) return;
     this.leaving.add(index);
     this.runStep(index, () => core.drain());
+  }
+
+  async checkHandover(index: number, signal: AbortSignal): Promise<void> {
+    const { core } = this.nodes.at(index);
+    if (this.leaving.has(index) && core.countRemainingMessages() > 0)
+      await this.time.until(() => core.drainReport !== undefined, 2 * core.settings.drainTimeout, signal);
+    checkDrainReport(core.drainReport);
   }
 
   async crash(index: number): Promise<void> {

@@ -10,6 +10,7 @@ import type { Want } from '../../../core/protocol/packet.js';
 import { type LogEntry, summarize } from '../../../core/rumors/log-entry.js';
 import { withBackpressure } from '../../../node/control/backpressure.js';
 import { ChangeNotifier } from '../../../node/control/change-notifier.js';
+import { checkDrainReport } from '../../../node/control/drain-report.js';
 import { LogFollower, loadEntry } from '../../../node/log-reader.js';
 import { openUdpNode } from '../../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../node/udp/udp-node.js';
@@ -202,6 +203,10 @@ class LocalInstance implements NodeInstance {
 
   async leave(): Promise<void> {
     await this.control.leave();
+  }
+
+  checkHandover(): void {
+    checkDrainReport(this.control.query(({ drainReport }) => drainReport));
   }
 
   async recover(): Promise<void> {

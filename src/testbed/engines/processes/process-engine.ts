@@ -4,6 +4,7 @@
 import pLimit from 'p-limit';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
+import { PeersterError } from '../../../core/protocol/errors.js';
 import { HANDOVER_FAILED_STATUS } from '../../../node/control/drain-report.js';
 import { availableCpus } from '../../../system/cgroup.js';
 import { type ExternalProgram, programForNode } from '../../scenario/programs/external-program.js';
@@ -179,6 +180,7 @@ interface ReadyMessage {
  */
 class ProcessInstance extends RemoteInstance {
   failure: string | undefined;
+  private leaveExit: ProcessExit | undefined;
 
   constructor(
     private readonly process: ProcessHandle,
@@ -209,7 +211,18 @@ class ProcessInstance extends RemoteInstance {
   async leave(): Promise<void> {
     await this.process.signal('SIGTERM');
     const exit = await this.process.exitWithin(this.init.settings.drainTimeout + LEAVE_TIMEOUT_MS);
+    this.leaveExit = exit;
     if (exit.timedOut !== true) this.checkExit(exit);
+  }
+
+  checkHandover(): void {
+    if (this.leaveExit?.timedOut === true)
+      throw new PeersterError(
+        'TIMED_OUT',
+        'it did not stop in time and was killed, so unconfirmed messages may be lost',
+      );
+    if (this.leaveExit?.status === HANDOVER_FAILED_STATUS)
+      throw new PeersterError('HANDOVER_FAILED', 'it stopped with messages that no remaining neighbor has confirmed');
   }
 
   /** Records a failure unless the status shows a requested stop, for example through the node's own UIPort. */

@@ -111,6 +111,8 @@ export interface NodeInstance {
   crash(): Promise<void>;
   /** Hands over the node's messages and leaves the cluster, before `end`. Omitted if the node cannot leave. */
   leave?(): Promise<void>;
+  /** Throws HANDOVER_FAILED or TIMED_OUT if `leave` may have lost messages. */
+  checkHandover?(): void;
   /** Restarts the node after a crash with its in-memory state intact. Omitted if a crash always loses that state. */
   readonly recover?: () => Promise<void>;
   /**

@@ -193,6 +193,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     });
   }
 
+  async checkHandover(node: number): Promise<void> {
+    this.slotOf(node).instance?.checkHandover?.();
+  }
+
   crash(node: number): Promise<void> {
     return this.command([node], async (slot) => {
       await this.peerLinks.refreshUnlisted(node);

@@ -150,24 +150,39 @@ type NodeCommand = keyof typeof SOURCE_STATES;
 
 /**
  * Applies a command to the selected nodes, and returns the names of the nodes that changed. Throws UNKNOWN_NODE,
- * INVALID_REQUEST or INVALID_STATE before changing any node.
+ * INVALID_REQUEST or INVALID_STATE before changing any node, and the errors of `Engine.checkHandover` after a removal.
  */
-export function applyNodeCommand(
+export async function applyNodeCommand(
   hosted: HostedNetwork,
   command: NodeCommand | 'remove',
   selection: api.NodeSelection | undefined,
 ): Promise<{ names: string[] }> {
-  return hosted.runExclusively(async () => {
+  let leaving: readonly number[] = [];
+  const response = await hosted.runExclusively(async () => {
     const nodes =
       command === 'remove'
         ? selectNodes(hosted.engine, selection, hosted.random, { ignoreRemoved: true })
         : selectToChange(hosted, selection, command);
     const { engine, commands, randomFaults } = hosted;
     const changing = stopsNodes(command) ? await randomFaults.handOver(nodes, command) : nodes;
+    if (command === 'remove') leaving = changing.filter((node) => engine.state(node) === 'up');
     await Promise.all(changing.map((node) => engine[command](node)));
     if (changing.length > 0) commands.add(toTimelineCommand({ do: command, nodes: namesOf(engine, changing) }));
     return { names: namesOf(engine, nodes) };
   });
+  for (const node of leaving) await checkHandover(hosted, node);
+  return response;
+}
+
+async function checkHandover({ engine, closing }: HostedNetwork, node: number): Promise<void> {
+  try {
+    await engine.checkHandover(node, closing);
+  } catch (error) {
+    if (!(error instanceof PeersterError) || closing.aborted) throw error;
+    const removedNode = engine.names[node] as string;
+    const message = `removed ${removedNode}, but its handover failed: ${error.message}`;
+    throw new PeersterError(error.code, message, { ...error.metadata, removedNode });
+  }
 }
 
 function namesOf({ names }: Engine, nodes: readonly number[]): string[] {

@@ -67,7 +67,7 @@ async function execute(command: Command): Promise<Reply | void> {
     case 'join':
       return void (await nodeOf(command.client).join(command.address));
     case 'await-vector': {
-      const vector = await nodeOf(command.node).versionVector();
+      const vector = structuredClone(await nodeOf(command.node).versionVector());
       return void (await nodeOf(command.client).awaitRumors(vector, { timeout: Number(command.timeout) }));
     }
     case 'kill':

@@ -371,9 +371,18 @@ class Network:
 
         Args:
             *nodes: The nodes to remove.
+
+        Raises:
+            PeersterError: HANDOVER_FAILED if a member of a cluster could not hand over its messages, as in
+                ``Node.shutdown``, or TIMED_OUT if its process hung. The nodes are removed nevertheless.
         """
         request = pb.RemoveNodesRequest(network=self.name, nodes=to.nodes(*nodes))
-        names = list((await self._call(self.rpc.RemoveNodes, request)).names)
+        try:
+            names = list((await self._call(self.rpc.RemoveNodes, request, timeout=None)).names)
+        except PeersterError as error:
+            if "removedNode" in error.metadata:
+                await self.node_statuses()  # Drops the removed nodes from the cache.
+            raise
         for name in names:
             self._gossip_addresses.pop(name, None)
         return names
@@ -604,7 +613,7 @@ class Network:
         self._check_wait("await_converged")
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.timeout(timeout))
         response = await self._call(self.rpc.AwaitConverged, request, timeout=None)
-        return _responses.version_vector(response.version_vector)
+        return _responses.version_vector(response.version_vector, is_in_network=True)
 
     async def run_until(
         self,

@@ -3649,12 +3649,19 @@ class AwaitRumorsRequest(_message.Message):
     - FAILED_PRECONDITION (INVALID_STATE): In the course mode, Peerster nodes have different messages under an awaited ID,
       because a restarted node has reused the ID. Give the nodes storage, or use the default mode.
       Only the testbed detects this. A standalone node accepts either message.
+    - DATA_LOSS (MESSAGE_SKIPPED): `fail_if_skipped` is set, and the node has skipped the rumor.
     """
 
     DESCRIPTOR: _descriptor.Descriptor
 
     VERSION_VECTOR_FIELD_NUMBER: _builtins.int
     TIMEOUT_FIELD_NUMBER: _builtins.int
+    FAIL_IF_SKIPPED_FIELD_NUMBER: _builtins.int
+    fail_if_skipped: _builtins.bool
+    """Optional. If true, the call fails if the node has skipped the rumor `last_id` of an entry, because no peer had that
+    rumor any more. Other skipped rumors always count as received. A node remembers its last 4,096 gaps, and after a
+    restart those that are still in its log.
+    """
     @_builtins.property
     def version_vector(self) -> _containers.RepeatedCompositeFieldContainer[Global___VersionVectorEntry]:
         """The rumors to wait for. For each entry, the node must have every rumor from `origin` up to `last_id`, which must be
@@ -3679,10 +3686,11 @@ class AwaitRumorsRequest(_message.Message):
         *,
         version_vector: _abc.Iterable[Global___VersionVectorEntry] | None = ...,
         timeout: _duration_pb2.Duration | None = ...,
+        fail_if_skipped: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout", "version_vector", b"version_vector"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["fail_if_skipped", b"fail_if_skipped", "timeout", b"timeout", "version_vector", b"version_vector"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -234,8 +234,8 @@ class NodeServiceStub:
     AwaitRumors: _grpc.UnaryUnaryMultiCallable[_node_pb2.AwaitRumorsRequest, _node_pb2.AwaitRumorsResponse]
     """Waits until the node has received all rumors up to the given version vector.
 
-    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
-    directory also waits until it has stored the rumors, unless its disk is full.
+    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned, and set
+    `fail_if_skipped`. A node with a data directory also waits until it has stored the rumors, unless its disk is full.
 
     Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
     errors.
@@ -461,8 +461,8 @@ class NodeServiceAsyncStub(NodeServiceStub):
     AwaitRumors: _aio.UnaryUnaryMultiCallable[_node_pb2.AwaitRumorsRequest, _node_pb2.AwaitRumorsResponse]  # type: ignore[assignment]
     """Waits until the node has received all rumors up to the given version vector.
 
-    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
-    directory also waits until it has stored the rumors, unless its disk is full.
+    To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned, and set
+    `fail_if_skipped`. A node with a data directory also waits until it has stored the rumors, unless its disk is full.
 
     Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
     errors.
@@ -835,8 +835,8 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_node_pb2.AwaitRumorsResponse, _abc.Awaitable[_node_pb2.AwaitRumorsResponse]]:
         """Waits until the node has received all rumors up to the given version vector.
 
-        To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned. A node with a data
-        directory also waits until it has stored the rumors, unless its disk is full.
+        To wait for a specific message, pass the origin, the epoch and the ID that SendMessage returned, and set
+        `fail_if_skipped`. A node with a data directory also waits until it has stored the rumors, unless its disk is full.
 
         Fails with DEADLINE_EXCEEDED if the rumors do not arrive in time. See AwaitRumorsRequest for details and other
         errors.

@@ -128,8 +128,12 @@ class NetworkServiceStub:
     RemoveNodes: _grpc.UnaryUnaryMultiCallable[_network_pb2.RemoveNodesRequest, _network_pb2.RemoveNodesResponse]
     """Stops nodes and permanently removes them from the network.
 
-    With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
-    stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+    With membership, a running node first hands over its messages and leaves its cluster. Virtual time advances while
+    the node has unconfirmed messages. Without membership, the node stops abruptly. To stop any node gracefully, call
+    NodeService.Shutdown.
+
+    Fails with DATA_LOSS (HANDOVER_FAILED) in the same cases as Shutdown, and with DEADLINE_EXCEEDED (TIMED_OUT) if a
+    member's process hangs. The metadata `removedNode` names that member. All selected nodes are removed nevertheless.
 
     The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
     """
@@ -444,8 +448,12 @@ class NetworkServiceAsyncStub(NetworkServiceStub):
     RemoveNodes: _aio.UnaryUnaryMultiCallable[_network_pb2.RemoveNodesRequest, _network_pb2.RemoveNodesResponse]  # type: ignore[assignment]
     """Stops nodes and permanently removes them from the network.
 
-    With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
-    stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+    With membership, a running node first hands over its messages and leaves its cluster. Virtual time advances while
+    the node has unconfirmed messages. Without membership, the node stops abruptly. To stop any node gracefully, call
+    NodeService.Shutdown.
+
+    Fails with DATA_LOSS (HANDOVER_FAILED) in the same cases as Shutdown, and with DEADLINE_EXCEEDED (TIMED_OUT) if a
+    member's process hangs. The metadata `removedNode` names that member. All selected nodes are removed nevertheless.
 
     The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
     """
@@ -805,8 +813,12 @@ class NetworkServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_network_pb2.RemoveNodesResponse, _abc.Awaitable[_network_pb2.RemoveNodesResponse]]:
         """Stops nodes and permanently removes them from the network.
 
-        With membership, a running node first hands over its messages and leaves its cluster. Without membership, the node
-        stops abruptly. To stop any node gracefully and learn whether the handover has failed, call NodeService.Shutdown.
+        With membership, a running node first hands over its messages and leaves its cluster. Virtual time advances while
+        the node has unconfirmed messages. Without membership, the node stops abruptly. To stop any node gracefully, call
+        NodeService.Shutdown.
+
+        Fails with DATA_LOSS (HANDOVER_FAILED) in the same cases as Shutdown, and with DEADLINE_EXCEEDED (TIMED_OUT) if a
+        member's process hangs. The metadata `removedNode` names that member. All selected nodes are removed nevertheless.
 
         The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
         """
