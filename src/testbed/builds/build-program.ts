@@ -20,6 +20,7 @@ import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../super
 import { removeDirectory } from '../supervisor/supervisor.js';
 import { queryTool } from '../supervisor/toolchains.js';
 import { getFetchEnvironment, hideSecrets } from './fetch-environment.js';
+import { findMirrorSettings } from './mirrors.js';
 import { findRecipe } from './recipes/find-recipe.js';
 import { type Recipe, SKIPPED_DIRECTORIES } from './recipes/recipe.js';
 import { INSPECTION_TIMEOUT_MS, joinPath, type SourceTree } from './recipes/source-tree.js';
@@ -261,8 +262,9 @@ export async function runBuild(
     // unpredictable, or a submission could make npm create a file there, which Python would import when pip runs.
     const name = randomUUID();
     const home = `${SANDBOX_PATHS.home}/${name}`;
-    const env = isSandboxed && kind === 'fetch' ? { ...getFetchEnvironment(), HOME: home, TMPDIR: home } : undefined;
-    const sandbox = isSandboxed ? createBuildSandbox(directory, goCache, env) : undefined;
+    const mirror = isSandboxed && kind === 'fetch' ? findMirrorSettings(command) : undefined;
+    const env = mirror && { ...getFetchEnvironment(mirror.env), HOME: home, TMPDIR: home };
+    const sandbox = isSandboxed ? createBuildSandbox(directory, goCache, env, mirror?.readable) : undefined;
     // Do not add `bin` to PATH while fetching dependencies. That directory may still contain programs from the
     // submission, which must not run with network access.
     const bin = kind === 'fetch' ? undefined : program.bin;
@@ -369,9 +371,19 @@ export async function writeFiles(
 }
 
 /** Creates the sandbox for a build command. Only a fetch command, which has `fetchEnv`, has network access. */
-function createBuildSandbox(directory: string, goCache: string | undefined, fetchEnv: Sandbox['env']): Sandbox {
+function createBuildSandbox(
+  directory: string,
+  goCache: string | undefined,
+  fetchEnv: Sandbox['env'],
+  readable: Sandbox['readable'] = [],
+): Sandbox {
   const sandbox = sandboxOf(directory, fetchEnv === undefined ? 'none' : 'shared');
-  return { ...sandbox, cache: goCache, env: { ...sandbox.env, ...buildEnvironment(SANDBOX_PATHS.home), ...fetchEnv } };
+  return {
+    ...sandbox,
+    readable: [...sandbox.readable, ...readable],
+    cache: goCache,
+    env: { ...sandbox.env, ...buildEnvironment(SANDBOX_PATHS.home), ...fetchEnv },
+  };
 }
 
 /**

@@ -21,6 +21,7 @@ const NPM_GUARD = `import processes from 'node:child_process';
 import files from 'node:fs/promises';
 import http from 'node:http';
 import https from 'node:https';
+Object.assign(process.env, JSON.parse(process.env.PEERSTER_NPM_CREDENTIALS));
 function refuse(what) {
   console.error('the sandbox does not fetch ' + what);
   process.removeAllListeners('exit').exit(1); // npm's own listener would report a bug in npm.
@@ -45,12 +46,24 @@ for (const client of [http, https]) {
   };
 }`;
 
-/** Returns the user's settings for registries and proxies, and the variables that confine the package managers. */
-export function getFetchEnvironment(): Readonly<Record<string, string>> {
+/** Matches the variables in which npm expects the credentials for a host. */
+const NPM_CREDENTIAL = /^npm_config_\/\/.*:_/;
+
+/**
+ * Returns the user's settings for registries and proxies, and the variables that confine the package managers.
+ *
+ * @param mirror The variables from `findMirrorSettings`.
+ */
+export function getFetchEnvironment(mirror: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
   const inherited = Object.entries(process.env).filter(([name]) => NETWORK_VARIABLES.test(name));
   const go = JSON.parse(queryTool('go', 'env', '-json', ...GO_SETTINGS) ?? '{}') as Record<string, string>;
   return {
     ...(Object.fromEntries(inherited) as Record<string, string>),
+    ...mirror,
+    // The shell drops variables whose names contain a slash, so `NPM_GUARD` restores them.
+    PEERSTER_NPM_CREDENTIALS: JSON.stringify(
+      Object.fromEntries(Object.entries(mirror).filter(([name]) => name.includes('/'))),
+    ),
     ...go,
     // With `direct`, Go contacts the host that an import path names, and a repository there could run code.
     GOPROXY: go['GOPROXY']?.replaceAll(/(?<=^|[,|])\s*direct\s*(?=$|[,|])/g, 'off') ?? 'off',
@@ -66,7 +79,7 @@ export function getFetchEnvironment(): Readonly<Record<string, string>> {
 /** Minimum length of a part of a URL that `hideSecrets` replaces. Shorter words are common in ordinary messages. */
 const MIN_SECRET_CHARS = 7;
 
-/** Replaces the passwords and tokens that the URLs in `env` may contain. Only their hosts are certain to be no secret. */
+/** Replaces the passwords and tokens in `env`. Of a URL, only the host is certain to be no secret. */
 export function hideSecrets(text: string, env: Readonly<Record<string, string>>): string {
   const urls = Object.values(env).flatMap((value) => value.split(/[\s,|]+/).filter((each) => /:\/\/|@/.test(each)));
   const secrets = urls.flatMap((url) => {
@@ -74,5 +87,6 @@ export function hideSecrets(text: string, env: Readonly<Record<string, string>>)
     const words = `${credentials}${path}`.split(/[:@/?&=]/).filter(({ length }) => length >= MIN_SECRET_CHARS);
     return credentials === '' ? words : [credentials.slice(0, -1), ...words];
   });
-  return secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
+  const tokens = Object.entries(env).flatMap(([name, value]) => (NPM_CREDENTIAL.test(name) && value) || []);
+  return [...tokens, ...secrets].reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
 }

@@ -1,8 +1,9 @@
 // Checks that a program that builds for its author builds in the grader, and that a submission can read nothing of the
 // instructor's. The only registry is a local mock, and all tokens and keys are made up.
-// cspell:ignore reçues reçu keyctl libc CDLL
+// cspell:ignore reçues reçu keyctl libc cksum vers Purelib userconfig CDLL
 
 import { execFileSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -14,6 +15,7 @@ import { PROGRAM } from '../../support/build.js';
 import { requires } from '../../support/requires.js';
 import { readCsv } from '../../support/submissions.js';
 import { newDirectory } from '../../support/test-directory.js';
+import { encodeZip } from '../../support/zip-file.js';
 import { TestProcess } from '../test-processes.js';
 
 /** Grades a class. Returns each student's total, failure and review note as one line, and the text of all reports. */
@@ -71,26 +73,49 @@ describe('building a submission', requires('sandbox', 'javac', 'make'), () => {
   });
 });
 
+const WHEEL = 'left-1.0-py3-none-any.whl';
+const WHEEL_FILES = [
+  { name: 'left.py' },
+  { name: 'left-1.0.dist-info/METADATA', content: 'Metadata-Version: 2.1\nName: left\nVersion: 1.0\n' },
+  { name: 'left-1.0.dist-info/WHEEL', content: 'Wheel-Version: 1.0\nRoot-Is-Purelib: true\n' },
+  { name: 'left-1.0.dist-info/RECORD' },
+];
+
 describe("the instructor's secrets", requires('sandbox'), () => {
-  /** Starts an npm registry below a token, which has the package `left`. Returns its origin and the requested paths. */
+  /** Starts a registry for npm, pip and Cargo below a token, which has the package `left`, and records the requests. */
   async function startRegistry() {
     const directory = newDirectory();
     await writeFiles(directory, { 'package/package.json': '{ "name": "left", "version": "1.0.0" }' });
     const archive = execFileSync('tar', ['-cz', 'package'], { cwd: directory });
+    await writeFiles(directory, {
+      'left-1.0.0/Cargo.toml': '[package]\nname = "left"\nversion = "1.0.0"',
+      'left-1.0.0/src/lib.rs': '',
+    });
+    const crate = execFileSync('tar', ['-cz', 'left-1.0.0'], { cwd: directory });
+    const cksum = hash('sha256', crate);
     const requests: string[] = [];
-    const server = createServer(({ url = '' }, response) => {
+    const credentials = new Set<string | undefined>();
+    const server = createServer(({ url = '', headers }, response) => {
       requests.push(url);
+      credentials.add(headers.authorization);
       const version = { name: 'left', version: '1.0.0', dist: { tarball: `${origin}/MADE-UP-TOKEN/left.tgz` } };
       if (url === '/MADE-UP-TOKEN/left') response.end(JSON.stringify({ name: 'left', versions: { '1.0.0': version } }));
       else if (url === '/MADE-UP-TOKEN/left.tgz') response.writeHead(302, { location: '/storage/left.tgz' }).end();
       else if (url.endsWith('.tgz')) response.end(archive);
+      else if (url.endsWith('/left/'))
+        response.setHeader('content-type', 'text/html').end(`<a href="${WHEEL}">left</a>`);
+      else if (url.endsWith(WHEEL)) response.end(encodeZip(WHEEL_FILES));
+      else if (url.endsWith('/config.json')) response.end(JSON.stringify({ dl: `${origin}/MADE-UP-TOKEN/crates` }));
+      else if (url.endsWith('/le/ft/left'))
+        response.end(JSON.stringify({ name: 'left', vers: '1.0.0', deps: [], features: {}, cksum }));
+      else if (url.endsWith('/download')) response.end(crate);
       else response.writeHead(404).end();
     });
     server.on('connect', ({ url = '' }, socket) => requests.push(url) && socket.destroy());
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
     const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    return { origin, requests };
+    return { origin, requests, credentials };
   }
 
   const SEARCH =
@@ -119,6 +144,49 @@ describe("the instructor's secrets", requires('sandbox'), () => {
     expect(pages).not.toContain('MADE-UP-TOKEN');
     expect(requests).not.toContain('/private.tgz');
   });
+
+  test(
+    'the mirrors in configuration files are used, and stay hidden',
+    requires('sandbox', 'python', 'cargo'),
+    async () => {
+      const { origin, credentials } = await startRegistry();
+      const [settings, mirror] = [newDirectory(), `${origin}/MADE-UP-TOKEN/`];
+      await writeFiles(settings, {
+        'system/pip/pip.conf': `[global]\nindex-url = ${origin}/overridden\n`,
+        'pip/pip.conf': `[global]\nindex-url = ${mirror.replace('//', '//ann:MADE-UP-PASSWORD@')}\n`,
+        npmrc: `registry = ${mirror}\n${origin.replace('http:', '')}/:_authToken=\${COURSE_TOKEN}\n`,
+        'config.toml': `[source.crates-io]\nreplace-with = "own"\n[source.own]\nregistry = "sparse+${mirror}"\n`,
+      });
+      const search = SEARCH.replace('$(ls node_modules)', '$0');
+      const crate = (name: string, dependency: string) => ({
+        [`${name}/Cargo.toml`]: `[package]\nname = "a"\nversion = "1.0.0"\n[dependencies]\n${dependency} = "1"\n`,
+        [`${name}/src/main.rs`]: `fn main() { "gossipAddr"; std::process::Command::new("sh").args(["-c", r#"${search}"#, "rust"]).status(); }`,
+      });
+      const python = `import left, subprocess\nsubprocess.run(["sh", "-c", '${search}', "python"])\nflag = "-gossipAddr"\n`;
+      const { rows, pages } = await grade(
+        {
+          ...script('npm', { left: '1.0.0' }),
+          ...script('npm-typo', { right: '1.0.0' }),
+          ...{ 'pip/main.py': python, 'pip/requirements.txt': 'left' },
+          ...{ 'pip-typo/main.py': python, 'pip-typo/requirements.txt': 'right' },
+          ...crate('cargo', 'left'),
+          ...crate('cargo-typo', 'right'),
+        },
+        {
+          ...{ XDG_CONFIG_DIRS: join(settings, 'system'), XDG_CONFIG_HOME: settings, CARGO_HOME: settings },
+          ...{ npm_config_userconfig: join(settings, 'npmrc'), COURSE_TOKEN: 'MADE-UP-BEARER' },
+          ...{ npm_config_registry: undefined, NPM_CONFIG_REGISTRY: undefined, PIP_INDEX_URL: undefined },
+        },
+      );
+      const review = expect.stringMatching(/^review: cannot fetch/);
+      expect(rows).toMatchObject({ 'npm-typo': review, 'pip-typo': review, 'cargo-typo': review });
+      for (const name of ['left', 'python', 'rust']) expect(pages, JSON.stringify(rows)).toContain(`found:0:0:${name}`);
+      expect(pages).not.toContain('MADE-UP');
+      expect([...credentials]).toEqual(
+        expect.arrayContaining(['Bearer MADE-UP-BEARER', `Basic ${btoa('ann:MADE-UP-PASSWORD')}`]),
+      );
+    },
+  );
 
   test('Cargo and Go contact no address that a manifest names', requires('cargo', 'go'), async () => {
     const { origin, requests } = await startRegistry();

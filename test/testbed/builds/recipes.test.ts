@@ -791,7 +791,9 @@ describe('findRecipe for Rust', () => {
     const { fetch } = recipeFor({ ...FILES, 'Cargo.toml': `${FILES['Cargo.toml']}prost = "0.13"\n` });
     expect(fetch).toEqual([
       expect.stringContaining('only from crates.io'),
-      'rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && (cd / && cargo vendor --manifest-path "$OLDPWD/Cargo.toml" "$OLDPWD/.peerster/crates") > .cargo/config.toml',
+      expect.stringMatching(
+        /^rm -rf \.cargo rust-toolchain rust-toolchain\.toml && .* && \(cd \/ && cargo vendor .*--manifest-path "\$OLDPWD\/Cargo\.toml"/,
+      ),
     ]);
   });
 });

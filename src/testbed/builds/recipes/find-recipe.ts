@@ -395,11 +395,14 @@ interface Binary extends Source {
  */
 const REFUSE_REGISTRIES = String.raw`if find . -name Cargo.toml -exec grep -qE 'registry-index|\\(x|u00|U000000)[267]' {} ';' -print | grep -q .; then echo 'crates are fetched only from crates.io'; exit 1; fi`;
 
+/** Configures the user's mirror in the temporary home directory of a sandboxed fetch. See `findMirrorSettings`. */
+const CONFIGURE_CRATES_MIRROR = String.raw`if [ -n "$PEERSTER_CRATES_INDEX" ]; then mkdir ~/.cargo && printf '[source]\ncrates-io.replace-with = "mirror"\nmirror.registry = "%s"\n' "$PEERSTER_CRATES_INDEX" > ~/.cargo/config.toml; fi`;
+
 /**
  * Fetches crates. Settings in the working directory and its ancestors could make cargo or rustup run submitted code, so
  * cargo runs in the root directory. The command deletes the project's own settings, so use it only in a copy.
  */
-const VENDOR_CRATES = `rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && (cd / && cargo vendor --manifest-path "$OLDPWD/Cargo.toml" "$OLDPWD/${OUTPUT_DIRECTORY}/crates") > .cargo/config.toml`;
+const VENDOR_CRATES = `rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && ${CONFIGURE_CRATES_MIRROR} && (cd / && cargo vendor --respect-source-config --manifest-path "$OLDPWD/Cargo.toml" "$OLDPWD/${OUTPUT_DIRECTORY}/crates") > .cargo/config.toml`;
 
 /** Returns the recipe for a Rust node, or undefined if there is none. */
 function findRustRecipe(tree: SourceTree, { keepsToolSettings }: RecipeOptions): Recipe | undefined {
