@@ -120,6 +120,13 @@ function checkClient(program: ExternalProgram, { networks }: GradingConfig, dire
 export const REJECTED_FLAG =
   /(?:not defined|(?:unrecognized|unknown|unexpected|invalid|no such) (?:flag|option|argument)s?|shorthand flag: '.' in|arguments are required)\W+(?:gossipAddr|UIPort|msg|name|peers|rtimer|antiEntropy|simple)\b/i;
 
+/**
+ * Matches the errors of a program that needs another command, another version of its runtime, or a package that was not
+ * installed. Python, for example, has removed modules that older programs import.
+ */
+const UNSUITABLE_RUNTIME =
+  /ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX|ERR_UNSUPPORTED_DIR_IMPORT|Cannot find (?:module|package) '[^']*'|does not provide an export named|No module named '[^']*'|There is no current event loop|Could not find or load main class|NoClassDefFoundError|UnsupportedClassVersionError/;
+
 /** The most load-sensitive failure of a step: a known timeout, any other failure of a program, or none. */
 type FailureKind = 'timeout' | 'other' | undefined;
 
@@ -213,11 +220,17 @@ async function buildAndRun(
 function checkObservations(observed: WorkerObservations, given: ExternalProgram): void {
   const { failure, networks, conformance, isTimedOut } = observed;
   const runFailures = networks.flatMap(({ runs }) => runs.flatMap(({ result }) => result.failures));
-  const [rejection] = REJECTED_FLAG.exec([failure, runFailures, conformance?.failures].join()) ?? [];
+  const failures = [failure, runFailures, conformance?.failures].join();
+  const [rejection] = REJECTED_FLAG.exec(failures) ?? [];
   // If a detected program rejects the standard flags, the grader may have picked the wrong program.
   if (rejection !== undefined && given.node === '')
     throw new PeersterError('PROGRAM_FAILED', rejection, {
       unclear: `a detected program rejected its flags (${rejection})`,
+    });
+  const [mismatch] = UNSUITABLE_RUNTIME.exec(failures) ?? [];
+  if (mismatch !== undefined && given.node === '')
+    throw new PeersterError('PROGRAM_FAILED', mismatch, {
+      unclear: `the program may need other commands or tools than the detected ones (${mismatch})`,
     });
   if (failure !== undefined)
     throw new PeersterError('PROGRAM_FAILED', failure, isTimedOut === true ? { timedOut: 'yes' } : {});
@@ -315,7 +328,7 @@ function withDependencies(given: ExternalProgram): ExternalProgram {
 function createEnsureProgramCommand(command: string, { isSandboxed }: ExternalProgram): string {
   const [name = '', ...others] = splitShellWords(command);
   // Find script arguments, as in `python3 client.py`. A word that contains a colon is a class path, not a script.
-  const scripts = others.filter((word) => /^[^-{][^{}:]*\.(?:py|[cm]?js|sh|rb|pl|jar)$/.test(word));
+  const scripts = others.filter((word) => /^[^-{][^{}:]*\.(?:py|[cm]?[jt]s|sh|rb|pl|jar)$/.test(word));
   const path = formatShellWord(name);
   const rebuilt = formatShellWord(`${name}_`);
   const replace = `[ ! -f ${rebuilt} ] || ln -f ${rebuilt} ${path}`;

@@ -326,11 +326,17 @@ type CommandKind = 'fetch' | 'build';
  * `#include "..."` headers are not matched, because those headers are part of the submission.
  */
 const MISSING_DEPENDENCY =
-  /fatal error: (\S+): No such file[^]*#include *<\1>|cannot find -l([\w.+-]+)|Package '?([\w.+-]+)'?,? .*not found|exec: "([\w.+-]+)": executable file not found|sh: \d+: ([\w.+-]+): not found[^]*(?:\*\*\* .*Error|status) 127|(network) is unreachable/;
+  /fatal error: (\S+): No such file[^]*#include *<\1>|cannot find -l([\w.+-]+)|Package '?([\w.+-]+)'?,? .*not found|exec: "([\w.+-]+)": executable file not found|sh: \d+: ([\w.+-]+): not found[^]*(?:\*\*\* .*Error|status) 127|(network) is unreachable|Could NOT find (\S+)|configuration file provided by\s+"(\S+)"/;
 
-/** Matches the errors of Go, javac and Cargo for a feature that the selected or installed language version lacks. */
+/** Matches the errors of build tools for a feature that the selected or installed language version lacks. */
 const NEWER_LANGUAGE =
-  /requires go1\.\d+ or later|preview features?\b|not supported in -source \d+|requires rustc [\d.]+/;
+  /requires go1\.\d+ or later|preview (?:feature|API)s?\b|not supported in -source \d+|class file has wrong version|requires rustc [\d.]+|feature `[\w-]+` is required|error\[E0(?:554|658)\]|CMake [\d.]+ or higher is required/;
+
+/** Matches the error of javac for a library that was not submitted. In `System.ot.println()`, `System` is no package. */
+const MISSING_JAVA_PACKAGE = /package (?!java\.)([a-z][\w.]*) does not exist\s+import /;
+
+/** Matches the output of javac if an annotation processor cannot run, for example a Lombok that is older than the JDK. */
+const BROKEN_JAVA_PROCESSOR = /annotation processor threw|Bad service configuration|at \S*com\.sun\.tools\.javac\./;
 
 /**
  * Describes a build dependency that is missing from this machine. Returns undefined if the build output does not
@@ -339,6 +345,11 @@ const NEWER_LANGUAGE =
 function findMissingDependency(output: string, { paths }: SourceTree): string | undefined {
   const [version] = NEWER_LANGUAGE.exec(output) ?? [];
   if (version !== undefined) return `the build needs a newer language version (${version}); set a "build" command`;
+  if (BROKEN_JAVA_PROCESSOR.test(output))
+    return 'an annotation processor in a submitted library does not work with this JDK; replace the library or set a "build" command';
+  const [, library] = MISSING_JAVA_PACKAGE.exec(output) ?? [];
+  if (library !== undefined)
+    return `the Java sources import ${library}, which cannot be fetched safely because Maven and Gradle run the project's code. Copy the JAR files to the lib directory, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
   const name = MISSING_DEPENDENCY.exec(output)?.slice(1).join(''); // Exactly one capture group contains the name.
   const isSubmitted = (path: string): boolean =>
     `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
@@ -415,6 +426,8 @@ function buildEnvironment(home: string) {
     GOFLAGS: '-buildvcs=false -modcacherw',
     GOTOOLCHAIN: 'local',
     GOWORK: 'off',
+    // A Makefile or a script can run CMake too. See `findScriptRecipe`.
+    CMAKE_POLICY_VERSION_MINIMUM: '3.5',
   } as const;
 }
 

@@ -1,6 +1,6 @@
 // Checks that a program that builds for its author builds in the grader, and that a submission can read nothing of the
 // instructor's. The only registry is a local mock, and all tokens and keys are made up.
-// cspell:ignore reçues reçu keyctl libc cksum vers Purelib userconfig CDLL
+// cspell:ignore reçues reçu keyctl gson Werror libc cksum vers Purelib userconfig CDLL
 
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -44,6 +44,20 @@ const JAVA =
   'class Gossiper { public static void main(String[] a) { String f = "-gossipAddr"; System.out.println("BUILT"); } }';
 const C = '#include <stdio.h>\nint main() { const char *f = "-gossipAddr"; puts("BUILT"); return !f; }\n';
 
+/** An annotation processor that generates the class `Made`. */
+const PROCESSOR = `import javax.annotation.processing.*;
+import javax.lang.model.element.*;
+@SupportedAnnotationTypes("*")
+public class Maker extends AbstractProcessor {
+  public boolean process(java.util.Set<? extends TypeElement> types, RoundEnvironment round) {
+    if (processingEnv.getElementUtils().getTypeElement("Made") != null) return false;
+    try (var file = processingEnv.getFiler().createSourceFile("Made").openWriter()) {
+      file.write("class Made {}");
+    } catch (java.io.IOException ignored) {}
+    return false;
+  }
+}`;
+
 describe('building a submission', requires('sandbox', 'javac', 'make'), () => {
   test('hidden files, code pages, unused files and the output of other systems do not fail a build', async () => {
     const { rows } = await grade({
@@ -61,6 +75,71 @@ describe('building a submission', requires('sandbox', 'javac', 'make'), () => {
       'mac/Peerster': Buffer.from('cffaedfe00', 'hex'),
     });
     expect(rows).toEqual({ hidden: BUILT, accent: BUILT, draft: BUILT, mac: BUILT });
+  });
+
+  test("a library's annotation processor runs, and a broken one does not cost the grade", async () => {
+    const directory = newDirectory();
+    await writeFiles(directory, { 'Maker.java': PROCESSOR });
+    execFileSync('javac', ['Maker.java'], { cwd: directory });
+    const library = (processor: string) =>
+      encodeZip([
+        { name: 'Maker.class', content: readFileSync(join(directory, 'Maker.class')) },
+        { name: 'META-INF/services/javax.annotation.processing.Processor', content: processor },
+      ]);
+    const generated = JAVA.replace('String f', 'Made made; String f');
+    const { rows } = await grade({
+      ...{ 'processor/Gossiper.java': generated, 'processor/lib/maker.jar': library('Maker') },
+      ...{ 'unused/Gossiper.java': JAVA, 'unused/lib/maker.jar': library('Missing') },
+      ...{ 'broken/Gossiper.java': generated, 'broken/lib/maker.jar': library('Missing') },
+    });
+    expect(rows).toEqual({
+      processor: BUILT,
+      unused: BUILT,
+      broken: expect.stringMatching(/^review: .*annotation processor/),
+    });
+  });
+
+  test("Java may import all of the JDK's packages, and a missing library needs review", async () => {
+    const hasCompactFiles =
+      Number.parseInt(execFileSync('javac', ['-version'], { encoding: 'utf8' }).slice('javac '.length), 10) >= 25;
+    const compact = 'import module java.base;\nvoid main() { var f = "-gossipAddr"; IO.println("BUILT"); }';
+    const { rows } = await grade({
+      'jdk/Gossiper.java': `import org.w3c.dom.*;\n${hasCompactFiles ? compact : JAVA}`,
+      'jdk/module-info.java': 'module node { requires gson; }',
+      'library/Gossiper.java': `import com.google.gson.Gson;\n${JAVA}`,
+    });
+    expect(rows).toEqual({
+      jdk: BUILT,
+      library: expect.stringMatching(/^review: .*import com\.google\.gson.*Copy the JAR files/),
+    });
+  });
+
+  test('C and C++ that older compilers accepted still build', async () => {
+    const older = 'typedef int bool;\nmain() { char *f = "-gossipAddr"; puts("BUILT"); return !f; }\n';
+    const makefile = 'Peerster: main.c\n\tgcc -Wall -Werror -o Peerster main.c\n';
+    const { rows } = await grade({
+      ...{ 'c/main.c': older, 'c/Makefile': makefile },
+      ...{ 'cpp/main.cpp': `int concept; uint8_t byte;\n${C}`, 'cpp/build.sh': 'g++ -o Peerster main.cpp' },
+      ...{ 'wrong/main.c': C.replace('puts', 'put'), 'wrong/Makefile': makefile },
+    });
+    expect(rows).toEqual({ c: BUILT, cpp: BUILT, wrong: expect.stringMatching(/^0: cannot build/) });
+  });
+
+  test('scripts start as their authors start them, or else need review', requires('sandbox', 'python'), async () => {
+    const typescript = 'const flag: string = "-gossipAddr"; console.log("BUILT");';
+    const python = 'def main():\n  flag = "-gossipAddr"\n  print("BUILT")\n';
+    const { rows } = await grade({
+      'direct/main.ts': typescript,
+      'enum/main.ts': `enum Kind { Rumor }\n${typescript}`,
+      'package/src/gossip/__init__.py': python,
+      'package/pyproject.toml': '[project.scripts]\nnode = "gossip:main"\n',
+      'removed/main.py': `import asyncore\n${python}`,
+    });
+    expect(rows).toEqual({
+      ...{ direct: BUILT, package: BUILT },
+      enum: expect.stringMatching(/^review: .*ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX/),
+      removed: expect.stringMatching(/^review: .*No module named 'asyncore'/),
+    });
   });
 
   test("a failed build needs review if it differs from the author's, and otherwise gets zero points", async () => {

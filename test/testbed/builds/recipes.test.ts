@@ -38,6 +38,13 @@ const CLIENT = { 'client/main.go': goFile('main', ['flag'], GO_CLIENT) };
 const SCRIPT = 'chmod +x Peerster';
 
 describe('findRecipe for Go', requires('go'), () => {
+  test("findRecipe distinguishes a new standard package from an older program's package of the same name", () => {
+    const files = { 'main.go': goFile('main', ['flag', 'uuid'], GO_NODE), 'uuid/id.go': goFile('uuid', []) };
+    expect(recipeFor({ ...files, 'go.mod': 'module node\ngo 1.27\n' })).toMatchObject({ fetch: [] });
+    expect(recipeFor({ ...files, 'go.mod': 'module node\ngo 1.27\n' }).files).toEqual({});
+    expect(recipeFor(files).files['main.go']).toContain('"Peerster/uuid"');
+  });
+
   test.each([
     'flag.String("dest", "", "gossipAddr")',
     'flag.String("dest", "-gossipAddr", "")',
@@ -556,6 +563,16 @@ describe('findRecipe for Python', () => {
     expect(recipeFor({ 'main.py': PYTHON_NODE, ...manifests }).fetch.at(-1)).toContain(':all: six 2>');
   });
 
+  test("findRecipe installs the dependencies in a script's inline metadata", () => {
+    const metadata = '# /// script\n# dependencies = [\n#   "six",\n# ]\n# ///\n';
+    expect(recipeFor({ 'main.py': metadata + PYTHON_NODE }).fetch.at(-1)).toContain(':all: six 2>');
+  });
+
+  test('findRecipe follows a lazy import to the flags', () => {
+    const files = { 'main.py': 'lazy from flags import parse', 'flags.py': 'add_argument("--gossipAddr")' };
+    expect(recipeFor(files).node).toMatch(/^python3 main\.py /);
+  });
+
   test('findRecipe installs the dependencies listed in pyproject.toml', () => {
     const project =
       '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';
@@ -706,6 +723,54 @@ describe('findRecipe for JavaScript and TypeScript', () => {
     expect(recipeFor(files)).toMatchObject({ node: `node lib/main.js ${twoDashes(NODE_FLAGS)}` });
   });
 
+  const TSC = { devDependencies: { typescript: '7' } };
+  test.each([
+    ['no manifest', {}, undefined, [], 'src/main.ts'],
+    ['no tsconfig.json', TSC, undefined, [], 'src/main.ts'],
+    ['noEmit', TSC, { noEmit: true }, [], 'src/main.ts'],
+    [
+      'a start script for the source',
+      { ...TSC, scripts: { start: 'node --no-warnings src/main.ts' } },
+      {},
+      [],
+      'src/main.ts',
+    ],
+    [
+      'a build that checks types',
+      { ...TSC, scripts: { build: 'tsc --noEmit' } },
+      {},
+      ['npm run build || true'],
+      'src/main.ts',
+    ],
+    ['tsx', { devDependencies: { tsx: '4' } }, {}, [], '--import tsx src/main.ts'],
+    [
+      'a loader',
+      { ...TSC, scripts: { start: 'node --loader=ts-node/esm src/main.ts' } },
+      {},
+      ['node_modules/.bin/tsc'],
+      'src/main.js',
+    ],
+    [
+      'a build that overrides noEmit',
+      { scripts: { build: 'tsc -p emit.json', start: 'node src/main.js' } },
+      { noEmit: true },
+      ['npm run build'],
+      'src/main.js',
+    ],
+  ])('findRecipe starts a TypeScript project with %s', (_, manifest, compilerOptions, build, program) => {
+    const config = compilerOptions && { 'tsconfig.json': JSON.stringify({ compilerOptions }) };
+    expect(recipeFor({ 'src/main.ts': SOURCE, 'package.json': JSON.stringify(manifest), ...config })).toMatchObject({
+      build,
+      node: `node ${program} ${twoDashes(NODE_FLAGS)}`,
+    });
+  });
+
+  test('findRecipe runs the file in the start script if that file imports the flags', () => {
+    const files = { 'flags.ts': SOURCE, 'package.json': '{ "scripts": { "start": "node ./main.ts" } }' };
+    expect(recipeFor({ ...files, 'main.ts': "import './flags.ts'" }).node).toMatch(/^node main\.ts /);
+    expect(recipeFor({ ...files, 'main.ts': 'serveWebPage()' }).node).toMatch(/^node flags\.ts /);
+  });
+
   test('findRecipe installs npm packages without running scripts, compiles TypeScript and runs the output in outDir', () => {
     const manifest = '{ "devDependencies": { "typescript": "5.0.0" } }';
     const config = '{ "compilerOptions": { /* "outDir": "no", */ "outDir": "./dist/", "rootDir": "./src", } }';
@@ -827,12 +892,9 @@ describe('findRecipe for Java', () => {
     expect(node).toBe(`java -cp .peerster/classes Main ${NODE_FLAGS}`);
   });
 
-  test('findRecipe adds submitted JAR files to the class path and rejects a submission that omits its libraries', () => {
+  test('findRecipe adds submitted JAR files to the class path', () => {
     const source = NODE.replace(';', ';\nimport com.google.protobuf.Message;');
     const files = { 'org/ann/Main.java': source };
-    expect(() => recipeFor(files)).toThrow(
-      /import com\.google\.protobuf\.Message.* Copy the JAR files to the lib directory/,
-    );
     const { node } = recipeFor({ ...files, 'lib/protobuf.jar': '' });
     expect(node).toContain('java -cp .peerster/classes:lib/protobuf.jar org.ann.Main ');
   });
@@ -850,7 +912,8 @@ describe('findRecipe for other build systems', () => {
     const named = ['client', 'peerster']
       .map((name) => `test -x ${name} || ! make -n ${name} > /dev/null 2>&1 || make ${name}`)
       .join('; ');
-    expect(build).toEqual([convertLineEndings('Makefile'), 'make', named]);
+    const retry = '|| sh .peerster/retry-as-older-c $?';
+    expect(build).toEqual([convertLineEndings('Makefile'), `make ${retry}`, `${named} ${retry}`]);
     expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
   });
 

@@ -86,7 +86,7 @@ function isSince2021(text: string): boolean {
  */
 export function importsNodeLibrary(text: string): boolean {
   const code = text.includes('gossipnode') ? text.replace(STRING_OR_COMMENT_PATTERN, '$1') : '';
-  return /^[ \t]*(?:from|import) gossipnode\b|\/gossipnode"/m.test(code);
+  return /^[ \t]*(?:lazy )?(?:from|import) gossipnode\b|\/gossipnode"/m.test(code);
 }
 
 /**

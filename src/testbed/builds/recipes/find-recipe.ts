@@ -2,6 +2,7 @@
 //
 // `findRecipe` tries each language in turn. This file contains the recipes for Rust, Java, Make, CMake, build scripts
 // and prebuilt executables. See go-recipe.ts and script-recipes.ts for the other languages.
+// cspell:ignore fpermissive fcommon stdint DCMAKE
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { formatShellWord, splitShellWords } from '../../scenario/programs/commands.js';
 import {
@@ -171,9 +172,7 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOption
  * is produced.
  */
 function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
-  const source = readMatchingSources(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) =>
-    definesClientFlags(text),
-  );
+  const source = readMatchingSources(tree, (path) => C_SOURCE.test(path)).find(({ text }) => definesClientFlags(text));
   const makefiles = readMatchingSources(tree, (path) => MAKEFILE.test(nameOf(path)));
   const built = makefiles.flatMap(({ path, text }) =>
     programsOf(text).map((name) => ({ path, program: joinPath(directoryOf(path), name) })),
@@ -306,26 +305,51 @@ function createBuildToolRecipe(
     )
     .filter((path) => Object.keys(FOREIGN_MAGIC).some((start) => tree.read(path).startsWith(start)))
     .map((path) => formatShellWord(`./${pathRelativeTo(directory, path)}`));
+  // The default target does not always build the programs. For example, it may only print help. Build any missing
+  // programs by name. If `make -n` finds no rule for a name, this recipe guessed the name wrongly, so the build must
+  // not fail.
+  const commands = [command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`];
+  const canRetry = !isInPlace && files.some((path) => C_SOURCE.test(path));
   return {
     directory,
     doubt: findUnusedBuildFile(tree, directory, file),
     steps: [
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
-    // The default target does not always build the programs. For example, it may only print help. Build any missing
-    // programs by name. If `make -n` finds no rule for a name, this recipe guessed the name wrongly, so the build must
-    // not fail.
+    ...(canRetry && { files: { [RETRY_SCRIPT]: createRetryScript(commands) } }),
     build: [
       ...(stale.length === 0 ? [] : [`rm -f ${stale.join(' ')}`]),
       convertLineEndings(nameOf(file)),
-      command,
-      `${client === undefined ? '' : `${make(client)}; `}${make(node)}`,
+      ...commands.map((each) => (canRetry ? `${each} || sh ${RETRY_SCRIPT} $?` : each)),
     ],
     ...nodeCommand(`./${formatShellWord(node)}`, sources),
     client:
       client &&
       `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => definesClientFlags(text))?.text ?? '')}`,
   };
+}
+
+const C_SOURCE = /\.(?:c|cc|cpp|cxx)$/;
+const RETRY_SCRIPT = `${OUTPUT_DIRECTORY}/retry-as-older-c`;
+
+/**
+ * Returns a script that repeats a failed build with the defaults of older compilers. GCC 10 rejects a variable that is
+ * defined in a header, GCC 14 an undeclared function, and GCC 15 and 16 default to C23 and C++20. The script wraps the
+ * compilers, because a build file can name them directly. Options in the build file come later and take precedence.
+ *
+ * The script prints nothing, so that the student sees the first errors. If it fails, it exits with its argument.
+ */
+function createRetryScript(commands: readonly string[]): string {
+  return String.raw`exec > /dev/null 2>&1
+bin="$PWD/${OUTPUT_DIRECTORY}/compilers"
+mkdir "$bin" || exit "$1"
+wrap() { real=$(command -v "$1") && printf '#!/bin/sh\nexec "%s" -w %s "$@"\n' "$real" "$2" > "$bin/$1" && chmod +x "$bin/$1"; }
+for name in cc gcc; do wrap $name '-std=gnu17 -fpermissive -fcommon'; done
+for name in c++ g++; do wrap $name '-std=gnu++17 -include stdint.h'; done
+PATH="$bin:$PATH"
+find . '(' -name '*.o' -o -name CMakeCache.txt ')' -newer "$0" -exec rm {} +
+${commands.map((command) => `(${command})`).join(' && ')} || exit "$1"
+`;
 }
 
 /**
@@ -366,8 +390,11 @@ function findScriptRecipe(tree: SourceTree, options: RecipeOptions): Recipe | un
   const texts = [script.text, ...others.map(({ text }) => script.text + text)];
   const programs = texts.map(programsOfScript).find((names) => names.length > 0);
   const name = nameOf(script.path);
+  // Without the minimum, CMake 4 rejects a project that was written for a version before 3.5.
   const build =
-    name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT_DIRECTORY} . && cmake --build ${OUTPUT_DIRECTORY}`;
+    name === 'build.sh'
+      ? 'bash build.sh'
+      : `cmake -B ${OUTPUT_DIRECTORY} -DCMAKE_POLICY_VERSION_MINIMUM=3.5 . && cmake --build ${OUTPUT_DIRECTORY}`;
   const take = `mkdir -p built && find . -type f -perm -u+x -newer ${name} -exec ln -f {} built ';'`;
   return programs && createBuildToolRecipe(tree, script.path, programs, `${build} && ${take}`, options);
 }
@@ -469,10 +496,11 @@ const SOURCES = `${OUTPUT_DIRECTORY}/sources.txt`;
  * Returns the recipe for a Java node, or undefined if there is none. The recipe calls javac directly. Maven and Gradle
  * are unsafe to use, because they would run the project's code and plugins while network access is enabled.
  *
- * @throws PROGRAM_FAILED if the main class is ambiguous or required libraries were not submitted.
+ * @throws PROGRAM_FAILED if the main class is ambiguous.
  */
 function findJavaRecipe(tree: SourceTree): Recipe | undefined {
-  const all = readMatchingSources(tree, (path) => path.endsWith('.java'));
+  // The libraries go on the class path, where a module declaration would not find them.
+  const all = readMatchingSources(tree, (path) => path.endsWith('.java') && nameOf(path) !== 'module-info.java');
   const mainClasses = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
   const node = findNodeProgram(mainClasses, all, 'main class');
   if (node === undefined) return undefined;
@@ -483,8 +511,6 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
     (path) => path.endsWith('.jar') && isInside(path, directory) && !`/${path}`.includes('/gradle/'),
   );
   const libraries = jars.map((path) => pathRelativeTo(directory, path));
-  const missing = libraries.length > 0 ? [] : findThirdPartyImports(sources);
-  if (missing.length > 0) throw noRecipeError(formatMissing(missing));
   const start = ({ path, text }: Source): string => {
     const name = [packageOf(text), nameOf(path).replace(/\.java$/, '')].filter((part) => part !== '').join('.');
     return `java -cp ${formatShellWord([`${OUTPUT_DIRECTORY}/classes`, ...libraries].join(':'))} ${name}`;
@@ -492,6 +518,15 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const javac = `javac -encoding UTF-8 -d ${OUTPUT_DIRECTORY}/classes${libraries.length === 0 ? '' : ` -cp ${formatShellWord(libraries.join(':'))}`}`;
   const local = (path: string): string => formatShellWord(`./${pathRelativeTo(directory, path)}`);
   const mains = [node, client].flatMap((each) => (each === undefined ? [] : local(each.path)));
+  // Since JDK 23, annotation processors such as Lombok run only with -proc:full.
+  const compile = libraries.length === 0 ? javac : `${javac} -proc:full`;
+  const attempts = [
+    `${compile} @${SOURCES}`,
+    // The author may compile only the main classes, and then never notices an error in an unused file.
+    `${compile} -sourcepath ${local(sourceRoot(node))} ${mains.join(' ')}`,
+    // A library can contain a processor that the author never ran, and that fails.
+    ...(libraries.length === 0 ? [] : [`${javac} -proc:none @${SOURCES}`]),
+  ];
   return {
     directory,
     steps: [
@@ -504,8 +539,7 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
       [SOURCES]: sources.map(({ path }) => `"${pathRelativeTo(directory, path)}"\n`).join(''),
     },
     build: [
-      // The author may compile only the main classes, and then never notices an error in an unused file.
-      `${javac} @${SOURCES} || ${javac} -sourcepath ${local(sourceRoot(node))} ${mains.join(' ')}`,
+      attempts.join(' || '),
       ...(tree.paths.some((path) => isInside(pathRelativeTo(directory, path), RESOURCES))
         ? [`cp -r ${RESOURCES}/. ${OUTPUT_DIRECTORY}/classes`]
         : []),
@@ -533,19 +567,4 @@ function sourceRoot({ path, text }: Source): string {
 
 function packageOf(text: string): string {
   return /^[ \t]*package\s+([\w.]+)\s*;/m.exec(text)?.[1] ?? '';
-}
-
-/** Returns the imports that belong neither to the JDK nor to the given sources. */
-function findThirdPartyImports(sources: readonly Source[]): string[] {
-  const own = new Set(sources.map(({ text }) => packageOf(text)));
-  const imports = sources.flatMap(({ text }) =>
-    [...text.matchAll(/^[ \t]*import\s+(?:static\s+)?([\w.]+)/gm)].map(([, name]) => name as string),
-  );
-  const isOwn = (name: string): boolean => [...own].some((each) => each !== '' && name.startsWith(`${each}.`));
-  return [...new Set(imports.filter((name) => !/^(?:java|javax|jdk|com\.sun|sun)\./.test(name) && !isOwn(name)))];
-}
-
-function formatMissing(missing: readonly string[]): string {
-  const shown = missing.slice(0, 3).join(', ');
-  return `the Java sources import ${shown}, which cannot be fetched safely because Maven and Gradle run the project's code. Copy the JAR files to the lib directory, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
 }

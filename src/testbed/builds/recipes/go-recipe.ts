@@ -16,7 +16,7 @@ import {
   nodeCommand,
   STRING_OR_COMMENT_PATTERN,
 } from './course-programs.js';
-import { type GoMod, readGoMod } from './manifests.js';
+import { type GoMod, listStandardGoPackages, readGoMod } from './manifests.js';
 import { type Recipe, type RecipeOptions, SKIPPED_DIRECTORIES } from './recipe.js';
 import {
   commonDirectory,
@@ -203,7 +203,7 @@ function prepareModule(
   const dependencies = [
     ...new Set(own.flatMap(({ path, imports }) => imports.filter((each) => rename(each, path) === undefined))),
   ]
-    .filter((each) => !isStandard(each) && !each.startsWith('.') && !isInside(each, module.path))
+    .filter((each) => !isStandard(each, module) && !each.startsWith('.') && !isInside(each, module.path))
     .toSorted();
   const file = joinPath(module.directory, 'go.mod');
   const { goMod } = module;
@@ -413,7 +413,7 @@ function renamedImport(
   module: GoModule,
   packages: readonly GoPackage[],
 ): string | undefined {
-  const directory = isStandard(imported)
+  const directory = isStandard(imported, module)
     ? undefined
     : (directoryInGopath(imported, packages) ?? guessDirectory(imported, from, module));
   if (directory === undefined || !isInside(directory, module.directory)) return undefined;
@@ -460,7 +460,7 @@ const IMPORT_DECLARATION = /^import\s*(?:\((?:[^)"/]|"[^"]*"|\/\/.*$|\/(?!\/))*\
 /** Matches one import path, with its optional alias, inside an import declaration. */
 const IMPORT_SPEC = /^(\s*(?:import\s+)?[\w.]*\s*)(["`])([^"`\n]+)\2/gm;
 
-/** The first path elements of the Go standard library's packages. */
+/** The first path elements of the standard library's packages, up to Go 1.24. */
 const STANDARD_LIBRARY_ROOTS = new Set(
   'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image index io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall testing text time unicode unique unsafe weak'.split(
     ' ',
@@ -520,8 +520,15 @@ function toPackage(path: string, files: readonly Source[]): GoPackage {
   };
 }
 
-function isStandard(path: string): boolean {
-  return STANDARD_LIBRARY_ROOTS.has(path.split('/', 1)[0] as string);
+/**
+ * Whether an import belongs to the standard library. Later additions, such as `uuid`, count only in a declared module,
+ * because an older program can import its own package under such a name.
+ */
+function isStandard(path: string, module?: GoModule): boolean {
+  const [root = ''] = path.split('/', 1);
+  if (STANDARD_LIBRARY_ROOTS.has(root)) return true;
+  const mayBeNew = module?.goMod !== undefined && !root.includes('.') && !isInside(path, module.path);
+  return mayBeNew && listStandardGoPackages().has(path);
 }
 
 /** Rewrites the import paths in a Go file. `rename` returns the new path, or undefined to leave a path unchanged. */

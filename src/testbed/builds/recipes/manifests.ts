@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { makeTemporaryDirectory } from '../../../system/partial-files.js';
+import { queryTool } from '../../supervisor/toolchains.js';
 import { STRING_OR_COMMENT_PATTERN } from './course-programs.js';
 import { noRecipeError } from './recipe.js';
 import { directoryOf, INSPECTION_TIMEOUT_MS, joinPath, type SourceTree } from './source-tree.js';
@@ -67,6 +68,13 @@ export function readGoMod(tree: SourceTree, path: string): GoMod {
   }
 }
 
+let standardGoPackages: ReadonlySet<string> | undefined;
+
+/** Returns the import paths of the installed Go's standard library. */
+export function listStandardGoPackages(): ReadonlySet<string> {
+  return (standardGoPackages ??= new Set(queryTool('go', 'list', '-find', 'std')?.split('\n')));
+}
+
 type Table = Readonly<Record<string, unknown>>;
 
 /** The parts of a Cargo.toml file that the Rust recipe uses. */
@@ -94,7 +102,11 @@ export function hasCargoDependencies(manifest: CargoManifest): boolean {
 }
 
 interface PythonProject {
-  readonly project?: { readonly dependencies?: readonly string[]; readonly dynamic?: readonly string[] };
+  readonly project?: {
+    readonly dependencies?: readonly string[];
+    readonly dynamic?: readonly string[];
+    readonly scripts?: Readonly<Record<string, string>>;
+  };
   readonly tool?: { readonly poetry?: { readonly dependencies?: Table } };
 }
 
@@ -112,7 +124,21 @@ export function readPythonDependencies(tree: SourceTree, path: string): readonly
   return [];
 }
 
+/** Returns the entry points in a pyproject.toml file, such as `gossip.node:main`. */
+export function readPythonEntryPoints(tree: SourceTree, path: string): readonly string[] {
+  return Object.values((parseManifest(tree, path, parseToml) as PythonProject).project?.scripts ?? {});
+}
+
+/** Returns the requirements in a script's inline metadata (PEP 723), which `uv run` and `pipx run` install. */
+export function readScriptDependencies(tree: SourceTree, path: string): readonly string[] {
+  const parse = (text: string) =>
+    parseToml(/^# \/\/\/ script\n((?:#.*\n)*?)# \/\/\/$/m.exec(text)?.[1]?.replaceAll(/^#/gm, '') ?? '');
+  return (parseManifest(tree, path, parse) as PythonProject['project'])?.dependencies ?? [];
+}
+
 interface CompilerOptions {
+  readonly noEmit?: boolean;
+  readonly emitDeclarationOnly?: boolean;
   readonly outDir?: string;
   readonly rootDir?: string;
 }

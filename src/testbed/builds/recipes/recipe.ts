@@ -75,7 +75,7 @@ export function convertLineEndings(...files: readonly string[]): string {
 
 /** Matches the files with which authors tell their own tools how to build a program. */
 const BUILD_FILE =
-  /^(?:(?:GNU)?makefile|CMakeLists\.txt|configure|meson\.build|justfile|pom\.xml|build\.(?:sh|bat|xml|gradle(?:\.kts)?)|rust-toolchain(?:\.toml)?)$/i;
+  /^(?:(?:GNU)?makefile|CMakeLists\.txt|CMakePresets\.json|configure|meson\.build|justfile|pom\.xml|build\.(?:sh|bat|xml|gradle(?:\.kts)?)|rust-toolchain(?:\.toml)?)$/i;
 
 /** Returns a `Recipe.doubt` if `directory` or one of its ancestors has a build file other than `used`. */
 export function findUnusedBuildFile({ paths }: SourceTree, directory: string, used?: string): string | undefined {

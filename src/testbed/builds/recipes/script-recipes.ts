@@ -12,7 +12,12 @@ import {
   importsNodeLibrary,
   nodeCommand,
 } from './course-programs.js';
-import { readCompilerOptions, readPythonDependencies } from './manifests.js';
+import {
+  readCompilerOptions,
+  readPythonDependencies,
+  readPythonEntryPoints,
+  readScriptDependencies,
+} from './manifests.js';
 import { noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import {
   directoryOf,
@@ -91,10 +96,13 @@ export function planPythonInstall(
   scripts: readonly Source[],
   { allowMissingPackages = false }: RecipeOptions,
 ) {
-  const dependenciesIn = (file: string): readonly string[] =>
-    file.endsWith('.txt') ? linesOf(tree.read(file)) : readPythonDependencies(tree, file);
+  const dependenciesIn = (file: string): readonly string[] => {
+    if (file.endsWith('.txt')) return linesOf(tree.read(file));
+    return (file.endsWith('.toml') ? readPythonDependencies : readScriptDependencies)(tree, file);
+  };
   const files = scripts.flatMap(({ path }) => {
-    const lists = DEPENDENCY_FILES.map((name) => joinPath(findDirectoryWith(DEPENDENCY_FILES, tree, path) ?? '', name));
+    const project = findDirectoryWith(DEPENDENCY_FILES, tree, path) ?? '';
+    const lists = [...DEPENDENCY_FILES.map((name) => joinPath(project, name)), path];
     return lists.find((file) => tree.paths.includes(file) && dependenciesIn(file).length > 0) ?? [];
   });
   const source = [...new Set(files)].join(' or ');
@@ -150,7 +158,7 @@ function imports(text: string, path: string): boolean {
  * of relative imports start with `/`.
  */
 function filesImported(text: string): readonly string[] {
-  const modules = [...text.matchAll(/^[ \t]*(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(
+  const modules = [...text.matchAll(/^[ \t]*(?:lazy\s+)?(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(
     ([, from, names = '']) => {
       const named = names.split(/\s+as\s+\w+|[\s,()]+/).filter((name) => name !== '');
       return from === undefined ? named : [from, ...named.map((name) => `${from}.${name}`)];
@@ -187,13 +195,34 @@ function importDirectory(tree: SourceTree, path: string): string {
  * Returns the command that runs a Python file. A file inside a package is run with `-m` so that its relative imports
  * work.
  */
-function startCommand(tree: SourceTree, python: string, { path }: Source, directory: string): string {
+function startCommand(tree: SourceTree, python: string, source: Source, directory: string): string {
+  const { path } = source;
   const home = importDirectory(tree, path);
-  if (home === directoryOf(path) || !isInside(home, directory))
+  const module = pathRelativeTo(home, path)
+    .replace(/(?:\/__main__)?\.py$/, '')
+    .replaceAll('/', '.');
+  const call = findEntryPointCall(tree, source, module.replace(/\.__init__$/, ''));
+  if ((home === directoryOf(path) && call === undefined) || !isInside(home, directory))
     return `${python} ${formatShellWord(pathRelativeTo(directory, path))}`;
-  const module = pathRelativeTo(home, path).replace(/(?:\/__main__)?\.py$/, '');
   const variable = home === directory ? '' : `env ${formatShellWord(`PYTHONPATH=${pathRelativeTo(directory, home)}`)} `;
-  return `${variable}${python} -m ${module.replaceAll('/', '.')}`;
+  return `${variable}${python} ${call === undefined ? `-m ${module}` : `-c ${formatShellWord(call)}`}`;
+}
+
+/**
+ * Returns code that calls a module's entry point from pyproject.toml. In a project from `uv init --package`, the module
+ * only defines `main`, so running it would do nothing.
+ */
+function findEntryPointCall(tree: SourceTree, { path, text }: Source, module: string): string | undefined {
+  const project = findDirectoryWith(['pyproject.toml'], tree, path);
+  if (
+    project === undefined ||
+    MAIN_GUARD.test(text) ||
+    !tree.read(joinPath(project, 'pyproject.toml')).includes(module)
+  )
+    return undefined;
+  const entryPoints = readPythonEntryPoints(tree, joinPath(project, 'pyproject.toml'));
+  const name = entryPoints.find((each) => each.startsWith(`${module}:`))?.slice(module.length + 1);
+  return name && `import ${module} as program; raise SystemExit(program.${name}())`;
 }
 
 function linesOf(text: string): string[] {
@@ -212,13 +241,12 @@ interface Manifest {
 /** Matches JavaScript and TypeScript files. */
 const SOURCE_FILE = /\.[cm]?[jt]s$/;
 /** Matches type declarations and minified bundles, which cannot be entry points. */
-const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
+const NON_ENTRY_FILE = /\.(?:d\.[cm]?ts|min\.js)$/;
 
 /**
  * Returns the recipe for a JavaScript or TypeScript node, or undefined if there is none.
  *
- * @throws PROGRAM_FAILED if the entry point is ambiguous, package.json is invalid, or there is no way to compile
- *   TypeScript.
+ * @throws PROGRAM_FAILED if the entry point is ambiguous or package.json is invalid.
  */
 export function findJavaScriptRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
   const files = readMatchingSources(
@@ -237,14 +265,20 @@ export function findJavaScriptRecipe(tree: SourceTree, options: RecipeOptions): 
     sources.filter(({ path, text }) => isInside(path, directory) && definesClientFlags(text)),
   );
   const manifest = readManifest(tree, directory);
-  const isTyped = /\.[cm]?ts$/.test(node.path);
+  const isTyped = TYPESCRIPT_FILE.test(node.path);
   const language = isTyped ? 'TypeScript' : 'JavaScript';
-  const built = (source: Source): string => compiledPath(tree, directory, pathRelativeTo(directory, source.path));
+  const { build, start } = planTypeScript(tree, directory, manifest, isTyped);
+  // The flags can be defined in a module, such as options.ts, that the file in the start script imports.
+  const [, started = ''] = /^(?:node|tsx) (?:--\S+ )*(\S+)/.exec(manifest.scripts?.['start'] ?? '') ?? [];
+  const isEntry = ({ path, text }: Source): boolean =>
+    path === joinPath(directory, ...started.split('/')) &&
+    text.includes(`/${nameOf(node.path).replace(SOURCE_FILE, '')}`);
+  const entry = sources.find(isEntry) ?? node;
   const packages = Object.keys({ ...manifest.dependencies, ...manifest.devDependencies });
   return {
     directory,
     steps: [
-      describePrograms(language, node, client),
+      describePrograms(language, entry, client),
       ...(packages.length === 0
         ? []
         : [
@@ -252,11 +286,10 @@ export function findJavaScriptRecipe(tree: SourceTree, options: RecipeOptions): 
           ]),
     ],
     fetch: packages.length === 0 ? [] : [fetchCommand(tree, directory, options)],
-    build: buildCommands(manifest, isTyped),
+    build,
     doubt: describeDeviation(manifest),
-    ...nodeCommand(`node ${formatShellWord(built(node))}`, [node, ...sources], '--'),
-    client:
-      client === undefined ? undefined : `node ${formatShellWord(built(client))} ${clientFlags(client.text, '--')}`,
+    ...nodeCommand(start(entry), [node, ...sources], '--'),
+    client: client === undefined ? undefined : `${start(client)} ${clientFlags(client.text, '--')}`,
   };
 }
 
@@ -292,11 +325,38 @@ function fetchCommand(tree: SourceTree, directory: string, { keepsToolSettings }
   return `${keepsToolSettings ? '' : 'rm -f .npmrc && '}npm ${isLocked ? 'ci' : 'install'} --ignore-scripts --no-audit --no-fund`;
 }
 
-function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest, isTyped: boolean): string[] {
-  if (scripts['build'] !== undefined) return ['npm run build'];
-  if (!isTyped) return [];
-  if ({ ...dependencies, ...devDependencies }['typescript'] !== undefined) return ['node_modules/.bin/tsc'];
-  throw noRecipeError('package.json has neither a "build" script nor a dependency on typescript');
+const TYPESCRIPT_FILE = /\.[cm]?ts$/;
+
+/** Matches a script in which Node.js runs TypeScript by stripping its types, without a loader. */
+const RUNS_TYPESCRIPT = /^node (?:--(?!\S*(?:transform|loader|import|require))\S+ )*\S+\.[cm]?ts(?!\S)/;
+
+/**
+ * Returns the build commands, and a function that returns the command for a program. TypeScript runs directly if the
+ * start script runs it that way, or if nothing compiles it. Many such projects use tsc only to check types.
+ */
+function planTypeScript(tree: SourceTree, directory: string, manifest: Manifest, isTyped: boolean) {
+  const { scripts = {}, dependencies, devDependencies } = manifest;
+  const packages = { ...dependencies, ...devDependencies };
+  const config = joinPath(directory, 'tsconfig.json');
+  const hasCompiler = isTyped && 'typescript' in packages && tree.paths.includes(config);
+  const build = scripts['build'] === undefined ? (hasCompiler ? ['node_modules/.bin/tsc'] : []) : ['npm run build'];
+  const { noEmit, emitDeclarationOnly } = isTyped ? readCompilerOptions(tree, config) : {};
+  const onlyChecks = noEmit || emitDeclarationOnly || /^tsc .*--noEmit[^&;]*$/.test(scripts['build'] ?? '');
+  const script = scripts['start'] ?? '';
+  const startsSource = RUNS_TYPESCRIPT.test(script) || (script.startsWith('tsx ') && 'tsx' in packages);
+  // A build script can override `noEmit` with another configuration file, and the start script then names its output.
+  const isDirect = build.length === 0 || startsSource || (onlyChecks && !/^node \S+js\b/.test(script));
+  const loader = 'tsx' in packages ? '--import tsx ' : '';
+  return {
+    // A type error does not stop the author's program, but the script may also generate files.
+    build:
+      isTyped && isDirect ? build.filter((each) => each.startsWith('npm')).map((each) => `${each} || true`) : build,
+    start: ({ path }: Source): string => {
+      const source = pathRelativeTo(directory, path);
+      if (isDirect && TYPESCRIPT_FILE.test(path)) return `node ${loader}${formatShellWord(source)}`;
+      return `node ${formatShellWord(compiledPath(tree, directory, source))}`;
+    },
+  };
 }
 
 /** Returns a `Recipe.doubt`. For example, an author who runs TypeScript with tsx never sees the errors of tsc. */
