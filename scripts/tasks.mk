@@ -285,6 +285,12 @@ figure-dashboard:
 	$(call reject-args)
 	@node scripts/media/dashboard.mjs
 
+## Runs the sweep of docs/guides/move-nodes.md, and writes its chart.
+## Duration: seconds
+figure-trace-sweep:
+	$(call reject-args)
+	@node scripts/media/trace-sweep.mjs
+
 ## Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.
 ## Duration: minutes
 figure-theory:

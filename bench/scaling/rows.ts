@@ -434,6 +434,18 @@ ${lines(n, (index) => `  - { at: ${50 * index} ms, loss: 9%, on: n${1 + random.b
     return `nodes: ${n}\nworkload: once\nend: 5 s
 mobility: { range: 100, until: 5 s, move: { randomWaypoint: { width: ${side}, height: ${side}, speed: 5-20 } } }`;
   }),
+  'run-contacts': networkRow(1_000, 'contact', 'run', ({ n, random }) => [
+    'mobility: { contacts: data }\nworkload: once',
+    `start_s end_s node1 node2\n${lines(n, (index) => `${index} ${index + 5} a${random.below(10)} b${random.below(10)}`)}`,
+  ]),
+  // A hundred vehicles drive at a time, for 100 s each, so the number of vehicles grows with the trace too.
+  'read-positions': networkRow(30_000, 'position', 'check', ({ n }) => [
+    'mobility: { range: 100, move: { positions: data } }',
+    `time_s node x y\n${lines(n, (index) => {
+      const [vehicle, age] = [Math.floor(index / 100), index % 100];
+      return `${vehicle + age} v${vehicle} ${10 * age} ${150 * vehicle + age}`;
+    })}`,
+  ]),
 
   // Reports, sweeps and grading.
   'report-files': networkRow(

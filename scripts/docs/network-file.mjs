@@ -206,7 +206,7 @@ Keys of \`add\`:
 ${table([...keysOf(of('timeline').get('add'))].filter(([name]) => name !== 'settings'))}
 ${section('Churn', '`churn` makes nodes crash, restart, join and leave, and injects random faults. Each entry must have exactly one of `sessions`, `crashes`, `faults`, `joins` and `trace`.', of('churn'))}
 \`uptime\` and \`downtime\` accept a fixed duration or a distribution, for example \`{ exponential: 20 s }\` or \`{ pareto: { min: 5 s, shape: 1.5 } }\`.
-${section('Mobility', '`mobility` moves nodes in a plane. Two nodes are linked while they are within range of each other.', of('mobility'), false)}
+${section('Mobility', '`mobility` moves nodes in a plane. Two nodes are linked while they are within range of each other. It requires either `range` and `move`, or `contacts`. [Move nodes](../guides/move-nodes.md#traces) describes the traces.', of('mobility'), false)}
 \`move\` is a list of movements. Each movement has one of these keys:
 
 ${table([...keysOf(of('mobility').get('move'))])}

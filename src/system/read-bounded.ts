@@ -1,7 +1,9 @@
 // Reads the files and streams that users supply, without reading far beyond their limit.
 
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { checkInputLimit, type InputLimitName } from '../text/input-limits.js';
+import { closeSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+import { invalidRequest } from '../core/protocol/errors.js';
+import { checkInputLimit, INPUT_LIMITS, type InputLimitName } from '../text/input-limits.js';
 import { decodeText } from '../text/utf8.js';
 
 /** Size of one read from a pipe or a device, whose total size is unknown. */
@@ -13,6 +15,8 @@ export function readBoundedFile(path: string, limit: InputLimitName): Buffer {
   try {
     const stats = fstatSync(fd);
     if (stats.isFile()) checkInputLimit(limit, stats.size);
+    // Joining the chunks of a large file would double its memory. Files in /proc report a size of 0.
+    if (stats.isFile() && stats.size > CHUNK_BYTES) return readFileSync(fd);
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     const chunks: Buffer[] = [];
     for (let total = 0, length = 0; (length = readSync(fd, buffer)) > 0;) {
@@ -22,6 +26,18 @@ export function readBoundedFile(path: string, limit: InputLimitName): Buffer {
     return Buffer.concat(chunks);
   } finally {
     closeSync(fd);
+  }
+}
+
+/** Reads a file that a YAML file refers to, and decompresses it if it has the gzip format. Throws as `readBoundedFile`. */
+export function readDataFile(path: string): Buffer {
+  const bytes = readBoundedFile(path, 'dataFile');
+  if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
+  try {
+    return gunzipSync(bytes, { maxOutputLength: INPUT_LIMITS.dataFile.max });
+  } catch (error) {
+    if (error instanceof RangeError) checkInputLimit('dataFile', Number.POSITIVE_INFINITY);
+    throw invalidRequest(`damaged gzip file: ${(error as Error).message}`);
   }
 }
 

@@ -157,11 +157,13 @@ export const INPUT_LIMITS = {
     unit: 'pair',
   },
 
-  // These limits bound the time and memory for planning a run. A waypoint takes about 50 bytes.
+  // These limits bound the time and memory for planning a run. A waypoint takes about 30 bytes.
   churnEvents: { subject: 'one churn model', max: 1_000_000, unit: 'event' },
   mobilityChanges: { subject: 'the links that mobility adds and removes', max: 1_000_000, unit: 'change' },
   mobilityContacts: { subject: 'the moving nodes that are within range at one time', max: 1_000_000, unit: 'pair' },
   mobilityPositions: { subject: 'the moving nodes times the steps of mobility', max: 100_000_000, unit: 'position' },
+  positionLines: { subject: 'a position trace', max: 10_000_000, unit: 'line', remedy: 'use a part of the trace' },
+  contactLines: { subject: 'a contact trace', max: 1_000_000, unit: 'line', remedy: 'use a part of the trace' },
   nodeWaypoints: { subject: 'the path of one moving node', max: 1_000_000, unit: 'waypoint' },
   waypoints: { subject: 'the paths of all moving nodes', max: 10_000_000, unit: 'waypoint' },
 

@@ -11,7 +11,7 @@ import { isStrategyName } from '../../core/dissemination/built-in-strategies.js'
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, type Settings, type SettingValue, settings } from '../../core/protocol/settings.js';
 import { checkStrategyName } from '../../node/option-checks.js';
-import { describeReadError, readBoundedFile, readTextFile } from '../../system/read-bounded.js';
+import { describeReadError, readDataFile, readTextFile } from '../../system/read-bounded.js';
 import {
   type FileOverride,
   findOverrideKeyPath,
@@ -200,7 +200,7 @@ export function networkFileDisplayName(file: string): string {
  * combination.
  */
 function readSource(directory: string, path: string, sources: InputFile[]): Uint8Array {
-  const bytes = readBoundedFile(resolve(directory, path), 'dataFile');
+  const bytes = readDataFile(resolve(directory, path));
   if (!sources.some(([known, before]) => known === path && bytes.equals(before))) sources.push([path, bytes]);
   return bytes;
 }

@@ -1,6 +1,8 @@
 // Estimates the heap space that parsing a data file needs, so that heap-limit.ts can refuse the file first. The sizes are
 // rounded up from measurements with the densest files of each kind.
 
+import { checkInputLimit } from '../../text/input-limits.js';
+
 const BYTES = {
   character: 6,
   line: 100,
@@ -10,6 +12,7 @@ const BYTES = {
   attribute: 100,
   /** A field of each kind of table. A field of an edge list or an adjacency list can become a link. */
   field: { matrix: 220, trace: 250, graph: 480 },
+  traceLine: { positionLines: 100, contactLines: 800 },
   /** An occurrence of the word "node" or "edge" in GraphML or GML. */
   element: 300,
 };
@@ -28,6 +31,16 @@ export function estimateTable(text: string, kind: keyof typeof BYTES.field): num
     (fields - attributes) * BYTES.field[kind] +
     attributes * BYTES.attribute
   );
+}
+
+/**
+ * Estimates the memory for a trace that is read line by line, in bytes. Throws INVALID_REQUEST if the trace has too many
+ * lines.
+ */
+export function estimateTrace(text: string, kind: keyof typeof BYTES.traceLine): number {
+  const lines = countMatches(text, /\r\n?|\n/g);
+  checkInputLimit(kind, lines);
+  return 2 * text.length + lines * BYTES.traceLine[kind];
 }
 
 /** Estimates the memory for parsing GraphML or GML, in bytes. */

@@ -27,11 +27,13 @@ export interface TraceTimeOrigin {
   start?: number;
 }
 
-type Line = Pick<TextRow, 'line' | 'text'>;
+export type Line = Pick<TextRow, 'line' | 'text'>;
 
 const SEPARATORS = ['\t', ';', ',', '|', ' '];
 /** Number of rows from which the separator is chosen. */
 const SAMPLE_ROWS = 200;
+/** Number of lines that `parseRowBatches` splits at a time. */
+const BATCH_LINES = 2 * SAMPLE_ROWS;
 /** Number of leading rows that are searched for a header. The rows above a header are a title. */
 export const MAX_TITLE_ROWS = 20;
 
@@ -44,12 +46,36 @@ export const MAX_TITLE_ROWS = 20;
  * @throws INVALID_REQUEST if the separator is ambiguous, or a line has invalid quotes or a comment in another syntax.
  */
 export function parseRows(text: string, rate: (rows: readonly TextRow[]) => number): TextRow[] {
+  return [...parseRowBatches(text, rate)].flat();
+}
+
+/** Yields the rows of `parseRows` a few hundred at a time, so that the caller need not keep them all in memory. */
+export function* parseRowBatches(text: string, rate: (rows: readonly TextRow[]) => number): Generator<TextRow[]> {
+  let separator: string | undefined;
+  const checkDecimalMarks = createDecimalMarkCheck();
   // Names that look the same must be equal, whichever program composed their accents and spaces.
-  const lines = text
-    .normalize()
-    .replaceAll('\u00a0', ' ')
-    .split(/\r\n?|\n/)
-    .flatMap(toLine);
+  for (const lines of inBatches(dataLines(text.normalize().replaceAll('\u00a0', ' ')))) {
+    const rows = splitLines(lines, (separator ??= chooseSeparator(lines, rate)));
+    for (const row of rows) checkForeignSyntax(row);
+    checkDecimalMarks(rows);
+    yield rows;
+  }
+}
+
+/** Groups lines into batches that do not end within a quoted field. */
+function* inBatches(lines: Iterable<Line>): Generator<Line[]> {
+  let batch: Line[] = [];
+  let quotes = 0;
+  for (const line of lines) {
+    if (line.text.includes('"')) quotes += line.text.split('"').length - 1;
+    if (batch.push(line) < BATCH_LINES || quotes % 2 === 1) continue;
+    yield batch;
+    batch = [];
+  }
+  if (batch.length > 0) yield batch;
+}
+
+function chooseSeparator(lines: readonly Line[], rate: (rows: readonly TextRow[]) => number): string {
   const readings = SEPARATORS.flatMap((separator) => {
     const sample = trySample(lines, separator);
     return sample === undefined ? [] : [{ separator, sample, rating: rate(sample) }];
@@ -61,20 +87,26 @@ export function parseRows(text: string, rate: (rows: readonly TextRow[]) => numb
   // Tabs never occur within names, so they settle a tie.
   if (unclear !== undefined && best?.separator !== '\t')
     throw rowError(unclear, 'can be split in more than one way; put the names in double quotes, or add a header line');
-  const rows = splitLines(lines, best?.separator ?? ' ');
-  for (const row of rows) checkForeignSyntax(row);
-  checkDecimalMarks(rows);
-  return rows;
+  return best?.separator ?? ' ';
 }
 
-function toLine(raw: string, index: number): Line[] {
+/** Yields the lines that are not blank or comments, without their trailing comments. */
+export function* dataLines(text: string): Generator<Line> {
+  const lineBreak = /\r\n?|\n|$/g;
+  for (let start = 0, number = 1; start < text.length; start = lineBreak.lastIndex, number++) {
+    const line = toLine(text.slice(start, (lineBreak.exec(text) as RegExpExecArray).index), number);
+    if (line !== undefined) yield line;
+  }
+}
+
+function toLine(raw: string, line: number): Line | undefined {
   // A spreadsheet's error value, such as #N/A or #REF!, is a cell and not a comment.
-  if (/^ *$|^\s*(?:%|#(?!N\/A|[A-Z/0]+[!?](?:[\t,;]|$)))/.test(raw)) return [];
+  if (/^ *$|^\s*(?:%|#(?!N\/A|[A-Z/0]+[!?](?:[\t,;]|$)))/.test(raw)) return undefined;
   // Markdown and the tables that programs print have a rule below the header, such as `|:--|--:|` or `------ ------`.
-  if (/^[ |:+=-]+$/.test(raw) && /---|===|:-|-:/.test(raw)) return [];
+  if (/^[ |:+=-]+$/.test(raw) && /---|===|:-|-:/.test(raw)) return undefined;
   // A trailing comment starts with an unquoted `#` that is surrounded by whitespace.
   const text = raw.includes('#') ? raw.replace(/("[^"]*")|\s#(?:\s.*|$)/g, '$1') : raw;
-  return [{ line: index + 1, text }];
+  return { line, text };
 }
 
 /** Splits the first lines at a separator. Returns undefined if the separator does not fit them. */
@@ -112,6 +144,12 @@ export function quotedTextsOf({ text }: TextRow): ReadonlySet<string> {
 }
 
 function splitLines(lines: readonly Line[], separator: string, maxRows = -1): TextRow[] {
+  // The CSV parser is several times slower, and only quotes require it.
+  if (maxRows < 0 && !lines.some(({ text }) => text.includes('"')))
+    return lines.map(({ line, text }) => {
+      const fields = separator === ' ' ? text.trim().split(/\s+/) : text.split(separator).map((field) => field.trim());
+      return { line, text: text.trim(), separator, fields };
+    });
   const collapseSpaces = (text: string): string => text.trim().replace(/("[^"]*")|\s+/g, (_, quoted) => quoted ?? ' ');
   const input = lines.map(({ text }) => (separator === ' ' ? collapseSpaces(text) : text)).join('\n');
   const rows: TextRow[] = [];
@@ -134,6 +172,7 @@ function splitLines(lines: readonly Line[], separator: string, maxRows = -1): Te
 /** Throws INVALID_REQUEST if a row has a comment or quotes that would otherwise become part of its fields. */
 function checkForeignSyntax(row: TextRow): void {
   const { text, fields } = row;
+  if (!/['/\u2018\u201c]/.test(text)) return;
   if (/^\/[/*]|\s\/\/\s/.test(text) && !text.includes('"'))
     throw rowError(row, 'seems to contain a comment; start comments with "# "');
   const quoted = quotedTextsOf(row);
@@ -142,13 +181,24 @@ function checkForeignSyntax(row: TextRow): void {
     throw rowError(row, 'has unsupported quotes; use straight double quotes (")');
 }
 
-/** Throws INVALID_REQUEST if a file with decimal commas has a value such as `1.200`, which may mean 1200. */
-function checkDecimalMarks(rows: readonly TextRow[]): void {
-  const find = (pattern: RegExp): TextRow | undefined =>
-    rows.find(({ fields }) => fields.some((field) => pattern.test(field)));
-  const row = find(/^-?\d+,\d+$/) && find(/^-?[1-9]\d{0,2}\.\d{3}$/);
-  if (row !== undefined)
-    throw rowError(row, 'has a point in a number, but the file has decimal commas; remove the thousands separators');
+/**
+ * Returns a check for the successive batches of a file. It throws INVALID_REQUEST if a file with decimal commas has a
+ * value such as `1.200`, which may mean 1200.
+ */
+function createDecimalMarkCheck(): (rows: readonly TextRow[]) => void {
+  let comma: TextRow | undefined;
+  let point: TextRow | undefined;
+  return (rows) => {
+    const find = (mark: RegExp, pattern: RegExp): TextRow | undefined =>
+      rows.find(({ text, fields }) => mark.test(text) && fields.some((field) => pattern.test(field)));
+    comma ??= find(rows[0]?.separator === ',' ? /"/ : /,/, /^-?\d+,\d+$/);
+    point ??= find(/\.\d{3}\b/, /^-?[1-9]\d{0,2}\.\d{3}$/);
+    if (comma !== undefined && point !== undefined)
+      throw rowError(
+        point,
+        'has a point in a number, but the file has decimal commas; remove the thousands separators',
+      );
+  };
 }
 
 /** Removes the empty rows, and the empty columns to the left and to the right of the table. */
@@ -219,11 +269,22 @@ export function isNumber(text: string | undefined): boolean {
 export function parseNumberField(row: TextRow, column: number, name: string): number {
   const field = row.fields[column] ?? '';
   const text = withDecimalPoint(field, row);
-  if (isNumber(text)) return Number(text);
+  const value = text === '' ? Number.NaN : Number(text);
+  if (Number.isFinite(value)) return value;
   throw lineError(
     row.line,
     `invalid ${name} ${quoteInput(field)}: must be a number without a unit or a thousands separator, for example 1.5`,
   );
+}
+
+/** Calls `read`, and adds the line number to a PeersterError that has none. */
+export function atLine(line: number | (() => number), read: () => void): void {
+  try {
+    read();
+  } catch (error) {
+    if (!(error instanceof PeersterError) || error.metadata['line'] !== undefined) throw error;
+    throw lineError(typeof line === 'number' ? line : line(), error.message);
+  }
 }
 
 /** Creates an INVALID_REQUEST error that quotes a row, followed by the problem. */

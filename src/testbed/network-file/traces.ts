@@ -1,18 +1,21 @@
-// Parsers for churn traces (time, node, state) and position traces (time, node, x, y).
+// What the readers of traces share: tables with a time in each row, lines of words, and times. Also parses churn traces.
 
+import { invalidRequest } from '../../core/protocol/errors.js';
 import { quoteInput } from '../../text/format.js';
 import { DURATION_UNITS } from '../../text/units.js';
 import type { AddNote } from '../scenario/checks/problem.js';
-import type { MovementPath } from '../scenario/mobility/plan-mobility.js';
 import type { TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import {
+  atLine,
   checkHeader,
+  dataLines,
   findColumn,
   isNumber,
+  type Line,
   lineError,
   MAX_TITLE_ROWS,
   parseNumberField,
-  parseRows,
+  parseRowBatches,
   rowError,
   skipTitle,
   splitWords,
@@ -23,10 +26,8 @@ import {
 } from './text-rows.js';
 import { checkTraceFormat } from './unsupported-formats.js';
 
-/** A row of a trace file, with its fields in the standard order and its parsed time, in milliseconds. */
-interface TraceRow extends TextRow {
-  readonly at: number;
-}
+/** A line of a trace file with its parsed time, in milliseconds. */
+type TimedLine = Line & { readonly at: number };
 
 /**
  * Smallest time, in milliseconds, that is interpreted as a Unix timestamp instead of an offset from the start of the
@@ -41,6 +42,16 @@ const COLUMN_NAMES = {
   state: [/^state$/, /^(?:status|event)$/],
   x: [/^x$/, /^x\b/],
   y: [/^y$/, /^y\b/],
+  start: [/^(?:t |time )?(?:start|begin)\b/],
+  end: [/^(?:t |time )?(?:end|stop)\b/],
+  node1: [
+    /^(?:(?:node|host|peer|id|device|user) ?(?:1|a|i)|a|i|u)(?: id)?$/,
+    /^(?:source|src|from|node)(?: node| id)?$/,
+  ],
+  node2: [
+    /^(?:(?:node|host|peer|id|device|user) ?(?:2|b|j)|b|j|v)(?: id)?$/,
+    /^(?:target|dst|dest|destination|to|peer)(?: node| id)?$/,
+  ],
 } as const;
 
 type Column = keyof typeof COLUMN_NAMES;
@@ -50,51 +61,74 @@ const UNIT_NAMES: ReadonlyMap<string, string> = new Map(
   Object.entries({ microsecond: 'us', millisecond: 'ms', sec: 's', second: 's', minute: 'min', hour: 'h', day: 'd' }),
 );
 
-/**
- * Parses the rows of a trace. An optional header such as `time_s node state` names the columns and sets the time unit.
- * Without a unit, times are whole milliseconds and a note is added.
- *
- * @param columns The columns that follow the time in a file without a header.
- * @throws INVALID_REQUEST with the line number if the text is invalid.
- */
-function parseTraceRows(
-  text: string,
-  columns: readonly Column[],
-  addNote: AddNote = () => {},
-  clock: TraceTimeOrigin = {},
-): TraceRow[] {
-  const standardHeader = ['time_s', ...columns].join(' ');
-  checkTraceFormat(text, standardHeader);
-  const { rows, unit } = readColumns(text, ['time', ...columns], addNote);
-  const advice = `if the times are in seconds, add the header line "${standardHeader}"`;
-  const timed = rows.map((row) => ({ ...row, at: readTime(row, unit, advice) }));
-  const [earliest] = timed;
-  if (
-    earliest !== undefined &&
-    unit === undefined &&
-    earliest.at >= MIN_UNIX_TIME_MS / 100 &&
-    earliest.at < MIN_UNIX_TIME_MS
-  )
-    throw lineError(earliest.line, `time ${earliest.at} looks like a Unix timestamp in seconds; ${advice}`);
-  if (earliest !== undefined && unit === undefined && earliest.at >= MIN_UNIX_TIME_MS * 1_000)
-    throw lineError(
-      earliest.line,
-      `time ${earliest.at} looks like a Unix timestamp in microseconds; add the header line "${['time_us', ...columns].join(' ')}"`,
-    );
-  if (timed.length > 0 && unit === undefined)
-    addNote(`times (${timed[0]?.at} to ${timed.at(-1)?.at}) are interpreted as milliseconds; ${advice}`);
-  return sinceStart(timed, addNote, clock);
+/** One kind of table. */
+interface TraceTable {
+  /** The columns in the order of a file without a header. The times come first. */
+  readonly columns: readonly Column[];
+  /** What a row must have, for errors. */
+  readonly content: string;
+}
+
+/** How one file arranges a table. */
+interface Layout {
+  /** Returns the data rows of a batch, with their fields in the standard order. */
+  readonly select: (rows: readonly TextRow[]) => readonly TextRow[];
+  /** The unit of each time column. Without a unit, times are whole milliseconds. */
+  readonly units: readonly (string | undefined)[];
+  /** Returns advice on how to declare that the times have a unit. */
+  readonly adviseUnit: (unit: string) => string;
 }
 
 /**
- * Converts Unix timestamps into offsets from the start of the first trace. Throws INVALID_REQUEST if this trace starts
- * before the first trace.
+ * Reads a table row by row. An optional header such as `time_s node state` names the columns and sets the time unit.
+ *
+ * @param onRow Receives each row with its fields in the standard order, and its first and last time in milliseconds.
+ * @returns The time in the file at which the run starts, which the caller must subtract from all times.
+ * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
-function sinceStart(rows: TraceRow[], addNote: AddNote, clock: TraceTimeOrigin): TraceRow[] {
-  const [first, ...others] = rows;
-  const earliest = others.reduce((min, row) => (row.at < (min?.at ?? 0) ? row : min), first);
-  if (earliest === undefined || earliest.at < MIN_UNIX_TIME_MS) return rows;
+export function readTraceTable(
+  text: string,
+  { columns, content }: TraceTable,
+  addNote: AddNote,
+  clock: TraceTimeOrigin,
+  onRow: (row: TextRow, at: number, end: number) => void,
+): number {
+  checkTraceFormat(text, nameColumns(columns, 's').join(' '));
+  let layout: Layout | undefined;
+  let earliest: TimedLine | undefined;
+  let [latest, advice] = [0, ''];
+  for (const batch of parseRowBatches(text, (rows) => rateReading(rows, columns))) {
+    const { select, units, adviseUnit } = (layout ??= findLayout(text, batch, columns, addNote));
+    advice ||= `if the times are in seconds, ${adviseUnit('s')}`;
+    for (const row of select(batch)) {
+      if (row.fields.length > columns.length) throw rowError(row, `has more columns than ${content}; ${advice}`);
+      const at = readTime(row, 0, units[0], advice);
+      if (row.fields.length < columns.length || row.fields.includes('')) throw rowError(row, `must have ${content}`);
+      const end = units.length > 1 ? readTime(row, 1, units[1], advice) : at;
+      if (earliest === undefined || at < earliest.at) earliest = { ...row, at };
+      latest = Math.max(latest, end);
+      onRow(row, at, end);
+    }
+  }
+  if (layout === undefined || earliest === undefined) return 0;
+  if (layout.units[0] === undefined) {
+    const { line, at } = earliest;
+    if (at >= MIN_UNIX_TIME_MS / 100 && at < MIN_UNIX_TIME_MS)
+      throw lineError(line, `time ${at} looks like a Unix timestamp in seconds; ${advice}`);
+    if (at >= MIN_UNIX_TIME_MS * 1_000)
+      throw lineError(line, `time ${at} looks like a Unix timestamp in microseconds; ${layout.adviseUnit('us')}`);
+    addNote(`times (${at} to ${latest}) are interpreted as milliseconds; ${advice}`);
+  }
+  return unixStartOf(earliest, addNote, clock);
+}
+
+/**
+ * Returns the start of the first trace if a trace has Unix timestamps, and 0 otherwise. Throws INVALID_REQUEST if this
+ * trace starts before the first trace.
+ */
+export function unixStartOf(earliest: TimedLine, addNote: AddNote, clock: TraceTimeOrigin): number {
   const { at } = earliest;
+  if (at < MIN_UNIX_TIME_MS) return 0;
   const start = (clock.start ??= at);
   if (at < start)
     throw rowError(
@@ -102,67 +136,140 @@ function sinceStart(rows: TraceRow[], addNote: AddNote, clock: TraceTimeOrigin):
       `is ${start - at} ms before time 0, which is the start of the first trace; list this trace first`,
     );
   addNote(`times are Unix timestamps and are measured from the start of the first trace (${start} ms)`);
-  return rows.map((row) => ({ ...row, at: row.at - start }));
+  return start;
 }
 
-/** Returns the data rows with the given columns in order, and the time unit if the header names one. */
-function readColumns(
-  text: string,
-  columns: readonly Column[],
-  addNote: AddNote,
-): { readonly rows: readonly TextRow[]; readonly unit: string | undefined } {
-  const findColumns = (row: TextRow): number[] => columns.map((column) => findColumn(row, ...COLUMN_NAMES[column]));
-  const findHeader = (rows: readonly TextRow[]): number =>
-    rows.slice(0, MAX_TITLE_ROWS).findLastIndex((row) => !findColumns(row).includes(-1));
-  // Prefer the reading in which the most rows have the expected number of fields and a numeric time.
-  const rateReading = (rows: readonly TextRow[]): number => {
-    const header = rows[findHeader(rows)];
-    const [width, time = 0] = header === undefined ? [columns.length] : [header.fields.length, findColumns(header)[0]];
-    const fits = (row: TextRow): boolean =>
-      row.fields.length === width && isNumber(withDecimalPoint(row.fields[time] as string, row));
-    return 4 * rows.filter(fits).length + 2 * Number(header !== undefined) + Number(rows[0]?.separator !== ' ');
-  };
-  const all = trimTable(parseRows(text, rateReading));
-  const headerAt = findHeader(all);
-  const early = all.slice(0, Math.max(0, headerAt)).find(({ fields }) => fields.length > 2 && isNumber(fields[0]));
+const isTime = (column: Column): boolean => column === 'time' || column === 'start' || column === 'end';
+const isFilled = (field: string): boolean => field !== '';
+
+function nameColumns(columns: readonly Column[], unit: string): string[] {
+  return columns.map((column) => (isTime(column) ? `${column}_${unit}` : column));
+}
+
+function findColumns(row: TextRow, columns: readonly Column[]): number[] {
+  return columns.map((column) => findColumn(row, ...COLUMN_NAMES[column]));
+}
+
+function findHeader(rows: readonly TextRow[], columns: readonly Column[]): number {
+  return rows.slice(0, MAX_TITLE_ROWS).findLastIndex((row) => !findColumns(row, columns).includes(-1));
+}
+
+/** Prefers the reading in which the most rows have the expected number of fields and a numeric time. */
+function rateReading(rows: readonly TextRow[], columns: readonly Column[]): number {
+  const header = rows[findHeader(rows, columns)];
+  const [width, time = 0] =
+    header === undefined ? [columns.length] : [header.fields.length, findColumns(header, columns)[0]];
+  const fits = (row: TextRow): boolean =>
+    row.fields.length === width && isNumber(withDecimalPoint(row.fields[time] as string, row));
+  return 4 * rows.filter(fits).length + 2 * Number(header !== undefined) + Number(rows[0]?.separator !== ' ');
+}
+
+/** Finds the header and the time units in the first rows of a file. */
+function findLayout(text: string, first: readonly TextRow[], columns: readonly Column[], addNote: AddNote): Layout {
+  const all = trimTable(first);
+  const headerAt = findHeader(all, columns);
+  if (headerAt < 0) return layoutWithoutHeader(text, first, columns);
+  const early = all.slice(0, headerAt).find(({ fields }) => fields.length > 2 && isNumber(fields[0]));
   if (early !== undefined) throw rowError(early, 'precedes the header; keep one header, at the top');
-  if (headerAt < 0) {
-    const named = all.slice(0, MAX_TITLE_ROWS).find((row) => findColumns(row)[0] !== -1 && !row.fields.some(isNumber));
-    if (named !== undefined)
-      throw rowError(
-        named,
-        `lacks the column "${columns[findColumns(named).indexOf(-1)]}"; a header needs the columns ${columns.join(', ')}`,
-      );
-    // NumPy writes the header as a comment.
-    const [, commented = ''] = /^#\s*(time[_ ]\(?\w+\)?)[\s,;]+node\b/i.exec(text) ?? [];
-    const unit = unitOf(commented);
-    return { rows: all, unit: DURATION_UNITS.factors.has(unit ?? '') ? unit : undefined };
-  }
-  const [header, ...rows] = skipTitle(all, headerAt, addNote) as [TextRow, ...TextRow[]];
-  checkHeader(header, rows);
-  const indexes = findColumns(header);
+  const { line } = skipTitle(all, headerAt, addNote)[0] as TextRow;
+  const header = first.find((row) => row.line === line) as TextRow;
+  const indexes = findColumns(header, columns);
   const ignored = header.fields.filter((name, at) => name !== '' && !indexes.includes(at));
   if (ignored.length > 0) addNote(`ignored columns: ${quoteInput(ignored.join(', '))}`);
-  const unit = unitOf(header.fields[indexes[0] as number] as string);
-  if (unit !== undefined && !DURATION_UNITS.factors.has(unit))
-    throw rowError(header, `has the unknown time unit ${quoteInput(unit)}; valid units: ${DURATION_UNITS.names}`);
-  return { rows: rows.map((row) => ({ ...row, fields: indexes.map((at) => row.fields[at] ?? '') })), unit };
+  const times = columns.filter(isTime).map((_, at) => header.fields[indexes[at] as number] as string);
+  const units = times.map(unitOf);
+  const unknown = units.find((unit) => unit !== undefined && !DURATION_UNITS.factors.has(unit));
+  if (unknown !== undefined)
+    throw rowError(header, `has the unknown time unit ${quoteInput(unknown)}; valid units: ${DURATION_UNITS.names}`);
+  return {
+    select(batch) {
+      const rows = batch.filter((row) => row.line > line && row.fields.some(isFilled));
+      checkHeader(header, rows);
+      return rows.map((row) => ({
+        line: row.line,
+        text: row.text,
+        separator: row.separator,
+        fields: indexes.map((at) => row.fields[at] ?? ''),
+      }));
+    },
+    units: units.map((unit) => unit ?? units[0] ?? units[1]),
+    adviseUnit: (unit) => `rename the column ${quoteInput(times[0] as string)} to "${columns[0]}_${unit}"`,
+  };
 }
 
-/** Returns the unit in the name of a time column, for example `s` for `time_s` and for `Time in seconds`. */
+function layoutWithoutHeader(text: string, first: readonly TextRow[], columns: readonly Column[]): Layout {
+  const named = first
+    .slice(0, MAX_TITLE_ROWS)
+    .find((row) => findColumns(row, columns)[0] !== -1 && !row.fields.some(isNumber));
+  if (named !== undefined)
+    throw rowError(
+      named,
+      `lacks the column "${columns[findColumns(named, columns).indexOf(-1)]}"; a header needs the columns ${columns.join(', ')}`,
+    );
+  // NumPy writes the header as a comment.
+  const [, commented = ''] = /^#\s*((?:time|start)[_ ]\(?\w+\)?)[\s,;]+(?:node|end)/i.exec(text) ?? [];
+  const unit = unitOf(commented);
+  const { separator = ' ', fields = [] } = first.find((row) => row.fields.some(isFilled)) ?? {};
+  const width = trimTable(first).reduce((max, row) => Math.max(max, row.fields.length), columns.length);
+  const others = Array.from({ length: width - columns.length }, (_, at) => `extra${at + 1}`);
+  const indent = separator.repeat(Math.max(0, fields.findIndex(isFilled)));
+  return {
+    select: trimTable,
+    units: columns.filter(isTime).map(() => (DURATION_UNITS.factors.has(unit ?? '') ? unit : undefined)),
+    adviseUnit: (name) =>
+      `add the header line "${indent}${[...nameColumns(columns, name), ...others].join(separator)}"`,
+  };
+}
+
+/** Returns the unit in the name of a time column, for example `s` for `time_s`, `start_s` and `Time in seconds`. */
 function unitOf(name: string): string | undefined {
-  const [, unit] = /^(?:time(?: ?stamp)?|t)(?: in)? (?!stamp$)(.+)/.exec(splitWords(name).toLowerCase()) ?? [];
-  return unit && (UNIT_NAMES.get(unit.replace(/s$/, '')) ?? unit);
+  const words = splitWords(name).toLowerCase();
+  const unit = words.replace(/^(?:(?:time ?stamp|time|t|start|begin|end|stop|in)(?: |$))+/, '');
+  return unit === '' || unit === words ? undefined : (UNIT_NAMES.get(unit.replace(/s$/, '')) ?? unit);
 }
 
-function readTime(row: TextRow, unit: string | undefined, advice: string): number {
-  const time = parseNumberField(row, 0, 'time');
+function readTime(row: TextRow, column: number, unit: string | undefined, advice: string): number {
+  const time = parseNumberField(row, column, 'time');
   const msPerUnit = DURATION_UNITS.factors.get(unit ?? '');
   const ms = msPerUnit === undefined || msPerUnit === 1 ? time : Math.round(time * msPerUnit);
-  if (!Number.isSafeInteger(ms) || ms < 0)
+  if (time < 0) throw lineError(row.line, `invalid time ${time}: must not be negative`);
+  if (!Number.isSafeInteger(ms))
     throw lineError(row.line, `invalid time ${time}: must be a non-negative whole number of milliseconds; ${advice}`);
   return ms;
 }
+
+/** Yields the lines that are not blank or comments. Unlike in a table, a line of tabs is blank too. */
+export function* filledLines(text: string): Generator<Line> {
+  for (const line of dataLines(text)) if (line.text.trim() !== '') yield line;
+}
+
+/** Calls `read` with each line that is not blank or a comment. Errors get the line number. */
+export function forEachLine(text: string, read: (line: Line) => void): void {
+  for (const line of filledLines(text)) atLine(line.line, () => read(line));
+}
+
+export function wordsOf(text: string): string[] {
+  return text.trim().split(/\s+/);
+}
+
+/** Parses a finite number. Throws INVALID_REQUEST with `name` otherwise. */
+export function toNumber(word: string | undefined, name: string): number {
+  const value = Number(word || Number.NaN);
+  if (Number.isFinite(value)) return value;
+  throw invalidRequest(`invalid ${name} ${quoteInput(word ?? '')}: must be a number`);
+}
+
+/** Converts seconds to milliseconds. Rounding to microseconds turns 1.1 s into exactly 1,100 ms. */
+export function secondsToMs(word: string | undefined): number {
+  const microseconds = Math.round(toNumber(word, 'time') * 1e6);
+  if (microseconds >= 0 && Number.isSafeInteger(microseconds)) return microseconds / 1_000;
+  throw invalidRequest(`invalid time ${word}: must be a non-negative number of seconds`);
+}
+
+const CHURN_TABLE = {
+  columns: ['time', 'node', 'state'],
+  content: 'a time, a node and "up" or "down", for example "1000 n1 down"',
+} as const;
 
 /**
  * Parses a churn trace into timeline entries. Each line contains a time, a node and `up` or `down`, in time order.
@@ -172,29 +279,32 @@ function readTime(row: TextRow, unit: string | undefined, advice: string): numbe
  *
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
-export function parseChurnTrace(text: string, addNote?: AddNote, clock?: TraceTimeOrigin): TimelineEntry[] {
+export function parseChurnTrace(
+  text: string,
+  addNote: AddNote = () => {},
+  clock: TraceTimeOrigin = {},
+): TimelineEntry[] {
+  const rows: (TextRow & TimedLine)[] = [];
+  const start = readTraceTable(text, CHURN_TABLE, addNote, clock, (row, at) => rows.push({ ...row, at }));
   const states = new Map<string, TextRow>();
   const entries: TimelineEntry[] = [];
   let previous = 0;
-  for (const row of parseTraceRows(text, ['node', 'state'], addNote, clock)) {
+  for (const row of rows) {
     if (row.at < previous)
       throw lineError(
         row.line,
         `time ${row.at} ms is earlier than the previous time, ${previous} ms; sort the lines by time`,
       );
     previous = row.at;
-    entries.push(...toEntries(row, states));
+    entries.push(...toEntries(row, row.at - start, states));
   }
   return entries;
 }
 
-function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[] {
-  const { at } = row;
+function toEntries(row: TextRow, at: number, states: Map<string, TextRow>): TimelineEntry[] {
   const [, name = ''] = row.fields;
   const state = row.fields[2]?.toLowerCase();
-  if (row.fields.length !== 3 || name === '' || (state !== 'up' && state !== 'down')) {
-    throw rowError(row, 'must have a time, a node and "up" or "down", for example "1000 n1 down"');
-  }
+  if (state !== 'up' && state !== 'down') throw rowError(row, `must have ${CHURN_TABLE.content}`);
   const last = states.get(name);
   if (last !== undefined && last.fields[2]?.toLowerCase() === state)
     throw lineError(row.line, `${name} is already ${state} (see line ${last.line})`);
@@ -205,47 +315,4 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
   const restart: TimelineEntry = { at, action: { do: 'restart', nodes, memory: 'kept' } };
   if (last !== undefined) return [restart];
   return at === 0 ? [] : [crash(0), restart];
-}
-
-/**
- * Parses a position trace into one path per node. Each line contains a time, a node, x and y. The lines of each node
- * must be in time order.
- *
- * @throws INVALID_REQUEST with the line number if the text is invalid.
- */
-export function parsePositionTrace(text: string, addNote?: AddNote, clock?: TraceTimeOrigin): MovementPath[] {
-  const paths = new Map<string, number[]>();
-  for (const row of parseTraceRows(text, ['node', 'x', 'y'], addNote, clock)) {
-    const [, node = ''] = row.fields;
-    if (row.fields.length !== 4 || node === '')
-      throw rowError(row, 'must have a time, a node, x and y, for example "1000 n1 20 5"');
-    const waypoints = paths.get(node) ?? [];
-    const last = waypoints.at(-3) ?? -1;
-    if (row.at <= last)
-      throw lineError(
-        row.line,
-        `${node} has a position at ${row.at} ms after a position at ${last} ms; sort the lines of each node by time`,
-      );
-    paths.set(node, waypoints);
-    waypoints.push(row.at, parseNumberField(row, 2, 'x'), parseNumberField(row, 3, 'y'));
-  }
-  const all = [...paths].map(([node, waypoints]) => ({ node, waypoints }));
-  notePartialPaths(all, addNote);
-  return all;
-}
-
-/** Adds a note if nodes enter or leave the trace, as cars do in a traffic simulation, because they keep running. */
-function notePartialPaths(paths: readonly MovementPath[], addNote?: AddNote): void {
-  const spans = paths.map(({ node, waypoints }) => ({
-    node,
-    from: waypoints[0] ?? 0,
-    to: waypoints.at(-3) ?? 0,
-  }));
-  const end = spans.reduce((latest, { to }) => Math.max(latest, to), 0);
-  const partial = spans.filter(({ from, to }) => from > 0 || to < end);
-  const [first] = partial;
-  if (first === undefined) return;
-  addNote?.(
-    `the positions of ${partial.length} of ${paths.length} nodes cover only part of the trace (for example, ${first.node} from ${first.from} to ${first.to} ms); nodes stand still and keep gossiping before their first and after their last position; use a churn trace to take them down at those times`,
-  );
 }

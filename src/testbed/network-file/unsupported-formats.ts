@@ -31,10 +31,6 @@ const GRAPH_FORMATS: readonly FormatSignature[] = [
 ];
 
 const TRACE_FORMATS: readonly FormatSignature[] = [
-  [/^\s*\$(?:node_|ns_|god_)/m, 'ns-2 movement trace'],
-  [/^(?:[-\d.]+ ){5}[-\d.]+\n(?:\S+ ){3}\S+(?:\n|$)/, 'ONE simulator movement trace'],
-  [/^0(?:\.0)? \S+ \S+(?: [-\d.E]+ [-\d.E]+ [-\d.E]+)+\n0\b/, 'BonnMotion'],
-  [/<fcd-export\b/, 'SUMO floating car data'],
   [/^\s*</, 'XML'],
   [/^\s*[{[]/, 'JSON'],
 ];
@@ -52,7 +48,7 @@ export function checkTraceFormat(text: string, header: string): void {
 function checkSignatures(text: string, signatures: readonly FormatSignature[], supported: string): void {
   const head = text.slice(0, FORMAT_DETECTION_LENGTH).replaceAll(/\r\n?/g, '\n');
   if (/^[\d.]+ CONN \S+ \S+ (?:up|down)$/m.test(head))
-    throw unsupportedFormatError('ONE simulator contact trace', '"link" and "unlink" entries in the timeline');
+    throw invalidRequest('this is a contact trace of the ONE simulator; use it as "mobility: { contacts: FILE }"');
   for (const [pattern, name] of signatures) if (pattern.test(head)) throw unsupportedFormatError(name, supported);
 }
 

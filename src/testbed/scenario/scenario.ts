@@ -107,6 +107,11 @@ export function latestEndTimeMs({ end }: Scenario): number {
   return end.kind === 'at' ? end.ms : end.timeout;
 }
 
+/** Returns the default maximum duration of a run that waits for convergence. */
+export function defaultTimeoutMs(mobility: Mobility | undefined): number {
+  return (mobility?.until ?? 0) + 60_000;
+}
+
 /** Returns the nodes that `add` actions in the timeline create. */
 export function addedNodes({ timeline }: Pick<Scenario, 'timeline'>): readonly ScenarioNode[] {
   return timeline.flatMap(({ action }) => (action.do === 'add' ? [action] : []));

@@ -203,6 +203,14 @@ const CASES: Record<string, [exceed: () => Promise<unknown>, error: string]> = {
     () => moving(100, 'range: 1, until: 100 h, step: 1 ms', 'width: 1000000, height: 1000000, speed: 1'),
     'increase "step"',
   ],
+  positionLines: [
+    () => check(`mobility: { range: 1, move: { positions: ${write('data', '1\n'.repeat(1e7 + 1))} } }`),
+    'limit of 10,000,000 lines',
+  ],
+  contactLines: [
+    () => check(`mobility: { contacts: ${write('data', '1 CONN 1 2 up\n'.repeat(1e6 + 1))} }`),
+    'limit of 1,000,000 lines',
+  ],
   nodeWaypoints: [
     () => moving(2, 'range: 1, until: 1000 h, step: 1 h', 'width: 1, height: 1, speed: 1000000', { heap: 64 }),
     'more than 1000000 waypoints',

@@ -4,9 +4,11 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
+import { parseContactTrace } from '../../../src/testbed/network-file/contact-files.js';
 import { parseGraph } from '../../../src/testbed/network-file/graphs/graph-file.js';
 import { parseLatencyMatrix } from '../../../src/testbed/network-file/graphs/latency-matrix.js';
-import { parseChurnTrace, parsePositionTrace } from '../../../src/testbed/network-file/traces.js';
+import { parsePositionTrace } from '../../../src/testbed/network-file/movement-files.js';
+import { parseChurnTrace } from '../../../src/testbed/network-file/traces.js';
 import { decodeText } from '../../../src/text/utf8.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 
@@ -178,8 +180,22 @@ function positionTrace(dialect: Dialect): Sample {
   ]);
   return {
     text: writeColumns(['time_s', 'node', 'x', 'y'], rows, dialect),
-    parse: parsePositionTrace,
+    parse: (text) => parsePositionTrace(text).paths,
     expected: paths,
+  };
+}
+
+function contactTrace(dialect: Dialect): Sample {
+  const [first, ...others] = dialect.names;
+  const unit = dialect.hasHeader ? 1.5 : 1_500;
+  const rows = others.map((node, at) => [unit * 2 * at, unit * (2 * at + 1), first, node]);
+  return {
+    text: writeColumns(['start_s', 'end_s', 'node1', 'node2'], rows, dialect),
+    parse: (text) => parseContactTrace(text).entries,
+    expected: others.flatMap((node, at) => [
+      { at: 3_000 * at, action: { do: 'link', ends: [first, node] } },
+      { at: 3_000 * at + 1_500, action: { do: 'unlink', ends: [first, node] } },
+    ]),
   };
 }
 
@@ -196,6 +212,7 @@ describe.each([
   ['an edge list', edgeList],
   ['a latency matrix', latencyMatrix],
   ['a position trace', positionTrace],
+  ['a contact trace', contactTrace],
   ['a churn trace', churnTrace],
 ])('%s', (_format, createSample) => {
   test.each(seeds(5))('a file in any dialect is read as it was written or is rejected (seed %i)', (seed) => {

@@ -253,7 +253,10 @@ describe('parseGraph with an edge list', () => {
     ['node;neighbors\na;b,c\nb;c,d', 'line 2: "a;b,c" has several names in the column "b,c"'],
     ['a pp b\nb pp c', 'line 1: "a pp b" has more than two names'],
     ['20 1 2\n20 2 3\n40 1 2', '"20 1 2" looks like a time and two nodes'],
-    ['100 CONN 1 2 up\n200 CONN 1 2 down', 'ONE simulator contact trace; convert the file to "link" and "unlink"'],
+    [
+      '100 CONN 1 2 up\n200 CONN 1 2 down',
+      'contact trace of the ONE simulator; use it as "mobility: { contacts: FILE }"',
+    ],
     ['source,target,delay\na,b,-3', 'line 2: invalid link delay "-3"'],
     [
       'graph G {\n a -- b;\n}',

@@ -82,7 +82,6 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     const text = `nodes: [a, b]\nworkload: {once: 0}\nmobility: {range: 9, until: 60 s, move: {positions: places.txt}}\nchurn: {trace: churn.txt, until: 60 s}`;
     expect(parseNetworkFile(text, 'net.yaml', (path) => files[path] as string).notes).toEqual([
       'places.txt: times are Unix timestamps and are measured from the start of the first trace (1700000000000 ms)',
-      '1 of 4 waypoints have no effect because movement ends at 60000 ms; the first of them is at 120000 ms',
       '1 of 2 churn trace events have no effect because churn ends at 60000 ms; the first of them is at 70000 ms',
     ]);
   });

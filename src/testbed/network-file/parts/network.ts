@@ -8,6 +8,7 @@ import { type AttachedNode, mapCredentialPaths } from '../../scenario/attached-n
 import { catchError } from '../../scenario/catch-error.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../scenario/disk-behavior.js';
 import { findClusterConfigConflict, resolveClusterConfig } from '../../scenario/membership.js';
+import { lastTimeOf, namedNodesOf } from '../../scenario/mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import { withDefaultCourseCommands } from '../../scenario/programs/commands.js';
 import { COURSES_BY_YEAR } from '../../scenario/programs/courses/years.js';
@@ -19,6 +20,7 @@ import {
   type ProgramAssignment,
 } from '../../scenario/programs/external-program.js';
 import {
+  defaultTimeoutMs,
   EMPTY_SCENARIO,
   modeOf,
   type NodeOverride,
@@ -414,9 +416,6 @@ const storage: YamlSchema<DiskBehavior | undefined> = withShorthand(
   schemaForFieldMap('a storage configuration', DISK_FIELDS),
 );
 
-/** Default maximum duration of a run that waits for convergence. */
-const DEFAULT_TIMEOUT_MS = 60_000;
-
 const fields = record('a network definition', {
   name: { shape: text, description: 'Name of the network. Default: the file name.' },
   description: { shape: text, description: 'Free-form description for readers of the file.' },
@@ -462,7 +461,7 @@ const fields = record('a network definition', {
   nodes: {
     shape: nodes,
     description:
-      'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
+      'Number of nodes, or a list of node names. Default: the nodes of the topology file, and the nodes that the paths or the traces of `mobility` name.',
   },
   topology: {
     shape: topology,
@@ -511,7 +510,7 @@ const fields = record('a network definition', {
   mobility: {
     shape: mobility,
     description:
-      'Model that describes how nodes move. Moving nodes are linked while they are within range of each other.',
+      'Model that describes how nodes move. Moving nodes are linked while they are within range of each other, or as a contact trace specifies.',
   },
   storage: {
     shape: storage,
@@ -528,7 +527,11 @@ const fields = record('a network definition', {
     description:
       'Time at which the run ends. By default, the run ends when the network has converged. With membership, every member list must be accurate too.',
   },
-  timeout: { shape: duration, description: 'Maximum duration of the run if `end` is not set. Default: 1 min.' },
+  timeout: {
+    shape: duration,
+    description:
+      'Maximum duration of the run if `end` is not set. Default: 1 min, counted from the end of the movement if `mobility` is set.',
+  },
   assert: { shape: assertions, description: 'Assertions that must hold in every run.' },
 });
 
@@ -540,6 +543,12 @@ export const network: YamlSchema<Scenario> = transform(
     ...fields,
     read(node, context) {
       const keys = fields.read(node, context);
+      if (keys !== undefined && isMovementEndless(keys))
+        return void context.addProblemOf(
+          keys,
+          'random movement never ends; set "until" in "mobility", or the top-level "end" key',
+          ['mobility'],
+        );
       const conflict = keys && findModeConflict(keys);
       if (keys === undefined || conflict === undefined) return keys;
       return void context.addProblemOf(keys, conflict, findConflictingKeys(keys));
@@ -549,6 +558,11 @@ export const network: YamlSchema<Scenario> = transform(
 );
 
 type ParsedKeys = NonNullable<ReturnType<typeof fields.read>>;
+
+function isMovementEndless({ mobility, end }: ParsedKeys): boolean {
+  if (mobility === undefined || (mobility.until ?? end) !== undefined) return false;
+  return mobility.movements.every(({ kind }) => kind === 'randomWaypoint');
+}
 
 /** Returns an error message if the keys that select the mode contradict each other. */
 function findModeConflict(keys: ParsedKeys): string | undefined {
@@ -561,6 +575,14 @@ function findModeConflict(keys: ParsedKeys): string | undefined {
 function findConflictingKeys(keys: ParsedKeys): string[] {
   const candidates = ['course', 'profile', 'tags', 'membership'];
   return [...candidates.filter((key) => findModeConflict({ ...keys, [key]: undefined }) === undefined), ...candidates];
+}
+
+/** Appends the nodes that paths and traces name. Numbered nodes are sorted. */
+function withMovingNodes(known: readonly ScenarioNode[], moving: Scenario['mobility']): readonly ScenarioNode[] {
+  if (moving === undefined) return known;
+  const named = moving.movements.flatMap(namedNodesOf);
+  if (named.every((name) => /^\d+$/.test(name))) named.sort((a, b) => Number(a) - Number(b));
+  return Array.from(new Set([...known.map(({ name }) => name), ...named]), (name) => ({ name }));
 }
 
 function selectsCourse(keys: ParsedKeys): boolean {
@@ -586,6 +608,10 @@ function toScenario(parsed: ParsedKeys): Scenario {
     cluster,
     ...given
   } = parsed;
+  // Complete the parsed object instead of copying it, so that errors can point to its position in the file.
+  const moving =
+    given.mobility &&
+    Object.assign(given.mobility, { until: given.mobility.until ?? end ?? lastTimeOf(given.mobility) });
   return {
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
@@ -599,13 +625,14 @@ function toScenario(parsed: ParsedKeys): Scenario {
       encrypted,
     }),
     engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
-    nodes: given.nodes ?? graph?.nodes ?? [],
+    nodes: given.nodes ?? withMovingNodes(graph?.nodes ?? [], moving),
     topology: graph?.topology ?? [],
     // If no course profile is set, reuse the parsed settings object so that errors can point to its position in the
     // file.
     settings: year === undefined ? (settings ?? {}) : { ...COURSES_BY_YEAR[year].times, ...settings },
     describedLinks: graph?.describedLinks ?? [],
-    end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_TIMEOUT_MS } : { kind: 'at', ms: end },
+    end:
+      end === undefined ? { kind: 'converged', timeout: timeout ?? defaultTimeoutMs(moving) } : { kind: 'at', ms: end },
     assertions,
     strategy: given.strategy ?? (year && 'mongering'),
     attached: attached ?? [],

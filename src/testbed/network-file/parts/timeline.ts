@@ -32,12 +32,13 @@ import {
   MOBILITY_FIELDS,
   type Mobility,
   type Movement,
-  type MovementPath,
   RANDOM_WAYPOINT_FIELDS,
+  type ScriptedMovement,
 } from '../../scenario/mobility/plan-mobility.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { mapDefined, writeDuration, writeDurationRange, writeList } from '../../scenario/write-values.js';
+import { parseContactTrace } from '../contact-files.js';
 import {
   outOfRangeMessage,
   schemaForField,
@@ -47,14 +48,15 @@ import {
   writeFields,
   writeKind,
 } from '../kind-syntax.js';
-import { estimateTable } from '../parsed-size.js';
+import { parsePositionTrace } from '../movement-files.js';
+import { estimateTable, estimateTrace } from '../parsed-size.js';
 import { checked, type Field, listOf, record, transform, tuple, withShorthand } from '../schema/compounds.js';
 import { literal, scalar, text } from '../schema/scalars.js';
 import type { YamlSchema } from '../schema/shape.js';
 import { duration, linkDelayRange } from '../schema/units.js';
 import { type VariantKind, variant, variantKinds } from '../schema/variant.js';
 import type { TraceTimeOrigin } from '../text-rows.js';
-import { parseChurnTrace, parsePositionTrace } from '../traces.js';
+import { parseChurnTrace } from '../traces.js';
 import { readYamlSnippet } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 
@@ -62,6 +64,7 @@ import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 function traceFile<T>(
   title: string,
   parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin) => T,
+  estimate = (content: string): number => estimateTable(content, 'trace'),
 ): YamlSchema<T> {
   return {
     title: `the path to ${title}, relative to this file`,
@@ -70,7 +73,7 @@ function traceFile<T>(
       const path = text.read(node, context);
       if (path === undefined) return undefined;
       return context.include(path, node, (content, addNote, clock) => {
-        context.reserveHeap(estimateTable(content, 'trace'));
+        context.reserveHeap(estimate(content));
         return parse(content, addNote, clock);
       });
     },
@@ -442,9 +445,9 @@ const movement = variant(
   {
     paths: { shape: listOf(path), description: 'Moves each node along an explicit path.' },
     positions: {
-      shape: traceFile('a position trace', parsePositionTrace),
+      shape: traceFile('a position trace', parsePositionTrace, (content) => estimateTrace(content, 'positionLines')),
       description:
-        'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit. Before its first and after its last position, a node stands still and keeps gossiping. Use a churn trace to take it down at those times.',
+        'Path to a movement file of ns-2, BonnMotion or the ONE simulator, to floating car data of SUMO, or to a table in which each line has a time, a node, x and y, for example "1000 car1 20 5". In a table, times are in milliseconds unless a header line such as "time_s node x y" sets the unit. See docs/guides/move-nodes.md.',
     },
     randomWaypoint: {
       shape: schemaForFieldMap('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
@@ -454,28 +457,41 @@ const movement = variant(
   },
 );
 
-/** Parses the `mobility` key, which specifies the movements of nodes and their radio range. */
-export const mobility: YamlSchema<Mobility> = transform(
-  record('a mobility configuration', {
-    ...toYamlMapFields(MOBILITY_FIELDS),
-    move: { shape: listOf(movement), description: 'Movements of the nodes.', required: true },
+const mobilityKeys = record('a mobility configuration', {
+  ...toYamlMapFields(MOBILITY_FIELDS),
+  move: { shape: listOf(transform(movement, toMovement)), description: 'Movements of the nodes. Requires `range`.' },
+  contacts: {
+    shape: traceFile('a contact trace', parseContactTrace, (content) => estimateTrace(content, 'contactLines')),
+    description:
+      'Path to a contact trace, which replaces `range`, `step` and `move`. The file has the CONN lines of the ONE simulator, or is a table with a header line such as "start_s end_s node1 node2". Two nodes are linked while any of their contacts is open.',
+  },
+});
+
+/** Parses the `mobility` key. The default of `until` depends on other keys, so the caller sets it. */
+export const mobility: YamlSchema<Omit<Mobility, 'until'> & { readonly until?: number }> = transform(
+  checked(mobilityKeys, (keys) => {
+    if (keys.contacts === undefined)
+      return 'move' in keys && 'range' in keys ? undefined : '"mobility" requires "range" and "move", or "contacts"';
+    const unused = ['range', 'step', 'move'].find((key) => key in keys);
+    return unused && `"${unused}" cannot be combined with "contacts", because the trace determines the links`;
   }),
-  ({ move, ...given }) =>
-    ({ ...defaultFieldValues(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
+  ({ move, contacts, ...given }) =>
+    ({ ...defaultFieldValues(MOBILITY_FIELDS), ...given, movements: move ?? [contacts] }) as Mobility,
 );
 
 function toMovement(parsed: NonNullable<ReturnType<typeof movement.read>>): Movement {
   if (parsed.kind === 'randomWaypoint') return { kind: parsed.kind, ...parsed.value };
-  return { kind: 'scripted', paths: parsed.value satisfies readonly MovementPath[] };
+  return parsed.kind === 'positions' ? parsed.value : { kind: 'scripted', paths: parsed.value };
 }
 
+/** Formats a mobility model. Traces are not supported here, because their links are written to the timeline instead. */
 export function writeMobility(given: Mobility): object {
   return { ...writeFields(MOBILITY_FIELDS, given), move: writeList(given.movements.map(writeMovement)) };
 }
 
 function writeMovement(given: Movement): object {
   if (given.kind === 'randomWaypoint') return { randomWaypoint: writeFields(RANDOM_WAYPOINT_FIELDS, given) };
-  const paths = given.paths.map(({ node, waypoints }) => ({
+  const paths = (given as ScriptedMovement).paths.map(({ node, waypoints }) => ({
     node,
     waypoints: waypoints.flatMap((at, offset) =>
       offset % 3 === 0 ? [[writeDuration(at), ...waypoints.slice(offset + 1, offset + 3)]] : [],

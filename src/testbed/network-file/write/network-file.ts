@@ -7,12 +7,13 @@ import { Random } from '../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../scenario/churn/churn.js';
 import { DISK_FIELDS, type DiskBehavior } from '../../scenario/disk-behavior.js';
 import { isSelfOrganizing } from '../../scenario/membership.js';
+import { planScenario } from '../../scenario/plan-scenario.js';
 import {
   defaultEngineFor,
   PROGRAM_LIMIT_FIELDS,
   type ProgramAssignment,
 } from '../../scenario/programs/external-program.js';
-import type { NodeOverride, Scenario } from '../../scenario/scenario.js';
+import { defaultTimeoutMs, latestEndTimeMs, type NodeOverride, type Scenario } from '../../scenario/scenario.js';
 import type { ScenarioNode } from '../../scenario/scenario-node.js';
 import type { TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
@@ -45,7 +46,7 @@ const LINE_BREAKS = /[\r\n]+/g;
  */
 export function formatNetworkFile(scenario: Scenario, comments: readonly string[] = []): string {
   const head = comments.map((line) => `${`# ${line.replaceAll(LINE_BREAKS, ' ')}`.trimEnd()}\n`).join('');
-  const parts = writeNetwork(scenario).map((part) => {
+  const parts = writeNetwork(withoutMobilityTraces(scenario)).map((part) => {
     const fields = Object.entries(withoutEmpty(part) as object);
     return fields.map(([key, value]) => `${formatField(key, value, '')}\n`).join('');
   });
@@ -153,10 +154,24 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
     {
       ...(end.kind === 'at'
         ? { end: writeDuration(end.ms) }
-        : { timeout: omitDefault('60 s', writeDuration(end.timeout)) }),
+        : { timeout: omitDefault(writeDuration(defaultTimeoutMs(mobility)), writeDuration(end.timeout)) }),
       assert: writeList(scenario.assertions.map(writeAssertion)),
     },
   ];
+}
+
+/** Expands mobility that has a trace into links and timeline entries, so that the output does not depend on the file. */
+function withoutMobilityTraces(scenario: Scenario): Scenario {
+  if (!scenario.mobility?.movements.some((each) => each.kind === 'contacts' || 'trace' in each)) return scenario;
+  const { topology, entries } = runToCompletion(
+    planScenario({ ...scenario, churn: [] }, new Random(scenario.seed ?? 1)),
+  );
+  return {
+    ...scenario,
+    topology,
+    timeline: entries.filter(({ at }) => at <= latestEndTimeMs(scenario)),
+    mobility: undefined,
+  };
 }
 
 /** Expands a churn trace into timeline entries, so that the output does not depend on the trace file. */

@@ -78,7 +78,7 @@ function* timeoutProblems(scenario: Scenario, planned: readonly TimelineEntry[])
     if (plannedTimes.has(until)) yield* check(entry, 'the fault', entry.at, until);
   }
   for (const each of churn) if (each.kind !== 'trace') yield* check(each, 'churn', each.from, each.until);
-  if (mobility?.movements.some(({ kind }) => kind !== 'scripted'))
+  if (mobility?.movements.some(({ kind }) => kind === 'randomWaypoint'))
     yield* check(mobility, 'movement', 0, mobility.until);
 }
 

@@ -18,7 +18,8 @@ import { controlsNodes, planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
-import { planMobility } from '../mobility/plan-mobility.js';
+import { endTimeOf } from '../mobility/geometry.js';
+import { namedNodesOf, planMobility } from '../mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../node-name.js';
 import { formatNames, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import { courseOfNetwork, courseOfProgram, needsRecipe, programForNode } from '../programs/external-program.js';
@@ -432,14 +433,14 @@ function* mobilityProblems(scenario: Scenario): Incremental<ScenarioProblem[]> {
 
 /** Returns the keys that may have made a mobility model invalid. */
 function keysOfMobility(
-  { range, step, movements }: NonNullable<Scenario['mobility']>,
+  { range = 1, step, movements }: NonNullable<Scenario['mobility']>,
   names: readonly string[],
 ): string[] {
   if (range <= 0 || step < 1) return [range <= 0 ? 'range' : 'step'];
   const selectsNoNode = movements.some(
     (each) => each.kind === 'randomWaypoint' && !names.some((name) => matchesPatterns(each.nodes, name)),
   );
-  return selectsNoNode ? ['nodes', 'move'] : ['paths', 'positions', 'move'];
+  return selectsNoNode ? ['nodes', 'move'] : ['paths', 'positions', 'contacts', 'move'];
 }
 
 /**
@@ -449,7 +450,7 @@ function keysOfMobility(
 function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const churned = scenario.churn.filter(controlsNodes).flatMap(({ nodes }) => nodes);
   const moving = (scenario.mobility?.movements ?? []).flatMap((each) =>
-    each.kind === 'scripted' ? each.paths.map(({ node }) => node) : each.nodes,
+    each.kind === 'randomWaypoint' ? each.nodes : namedNodesOf(each),
   );
   // Churn and mobility select only initial nodes, even if their patterns match a node that is added later.
   const added = new Set(addedNodes(scenario).map(({ name }) => name));
@@ -541,7 +542,7 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
         neighborsOf: (node) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at)),
       };
   const faultNotes = yield* noteIneffectiveFaults(scenario.links, timeline, targets);
-  const late = [...lateMovement(scenario), ...lateChurn(scenario), ...lateFaults(scenario)];
+  const late = [...partialPaths(scenario), ...lateMovement(scenario), ...lateChurn(scenario), ...lateFaults(scenario)];
   for (const note of [...late, ...faultNotes, ...ineffectiveDiskFaults(scenario), ...unusedPatterns(scenario)])
     addNote(note);
 }
@@ -586,12 +587,34 @@ function* ineffectiveDiskFaults({ storage, timeline, churn }: Scenario): Generat
 function* lateMovement({ mobility }: Scenario): Generator<string> {
   if (mobility === undefined) return;
   const { movements, until } = mobility;
-  const paths = movements.flatMap((each) => (each.kind === 'scripted' ? each.paths : []));
+  const paths = movements.flatMap((each) => (each.kind === 'scripted' && each.trace === undefined ? each.paths : []));
   const places = paths.flatMap(({ waypoints }) =>
     waypoints.flatMap((at, offset) => (offset % 3 === 0 ? [{ at, since: waypoints[offset - 3] ?? at }] : [])),
   );
   const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
   yield* noteLateEvents('waypoints', lines, until, 'movement');
+}
+
+/** Yields a note if nodes enter or leave a trace during the run, as cars do, because they keep running. */
+function* partialPaths(scenario: Scenario): Generator<string> {
+  const { movements = [], until = 0 } = scenario.mobility ?? {};
+  for (const movement of movements) {
+    if (movement.kind !== 'scripted' || movement.trace !== 'samples') continue;
+    const spans = movement.paths.map(({ node, waypoints }) => ({
+      node,
+      from: waypoints[0] ?? 0,
+      to: endTimeOf(waypoints),
+    }));
+    const end = Math.min(
+      until,
+      latestEndTimeMs(scenario),
+      spans.reduce((latest, { to }) => Math.max(latest, to), 0),
+    );
+    const partial = spans.filter(({ from, to }) => from > 0 || to < end);
+    const [first] = partial;
+    if (first !== undefined)
+      yield `the positions of ${partial.length} of ${spans.length} nodes cover only part of the trace (for example, ${first.node} from ${first.from} to ${first.to} ms); nodes stand still and keep gossiping before their first and after their last position; use a churn trace to take them down at those times`;
+  }
 }
 
 function* lateChurn(scenario: Scenario): Generator<string> {

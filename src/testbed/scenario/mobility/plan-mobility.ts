@@ -2,7 +2,7 @@
 //
 // Nodes follow scripted paths or the random waypoint model. Before a run starts, `planMobility` samples all positions
 // at fixed time steps and converts changes in connectivity into `link` and `unlink` timeline entries. The result is
-// deterministic for a given seed.
+// deterministic for a given seed. A contact trace has no positions, and already consists of such entries.
 
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
@@ -33,10 +33,47 @@ interface MobilityPlan {
  * @throws UNKNOWN_NODE if a path refers to an unknown node.
  */
 export function* planMobility(mobility: Mobility, names: readonly string[], random: Random): Incremental<MobilityPlan> {
+  const [first] = mobility.movements;
+  if (first?.kind === 'contacts') return planContacts(first, mobility.until, names);
   checkSteps(mobility);
   const paths = yield* planPaths(mobility, names, random);
   checkPaths(mobility, paths, names);
   return { paths, ...(yield* planLinks(mobility, paths)) };
+}
+
+function planContacts({ nodes, entries }: ContactTrace, until: number, names: readonly string[]): MobilityPlan {
+  const known = new Set(names);
+  for (const node of nodes) if (!known.has(node)) throw unknownNodeError('the contact trace', node);
+  const changes = entries.filter(({ at }) => at > 0 && at <= until);
+  checkChangeCount(changes.length, 'reduce the duration');
+  const links = entries.flatMap(({ at, action }) => (at === 0 && action.do === 'link' ? [action.ends] : []));
+  return { paths: [], links, entries: changes };
+}
+
+function checkChangeCount(count: number, remedy: string): void {
+  const { max } = INPUT_LIMITS.mobilityChanges;
+  if (count > max) throw invalidRequest(`mobility generates more than ${max} link changes; ${remedy}`);
+}
+
+function unknownNodeError(source: string, node: string): PeersterError {
+  const advice = 'add it to "nodes", or remove "nodes" to use the nodes that "mobility" names';
+  return new PeersterError('UNKNOWN_NODE', `${source} refers to unknown node ${quoteInput(node)}; ${advice}`);
+}
+
+/** Returns the nodes that a movement names. Random movement only selects among the nodes of the network. */
+export function namedNodesOf(movement: Movement): readonly string[] {
+  if (movement.kind === 'scripted') return movement.paths.map(({ node }) => node);
+  return movement.kind === 'contacts' ? movement.nodes : [];
+}
+
+/** Returns the time after which paths and traces change no link. */
+export function lastTimeOf({ movements, step }: Pick<Mobility, 'movements' | 'step'>): number {
+  const [first] = movements;
+  if (first?.kind === 'contacts') return first.entries.at(-1)?.at ?? 0;
+  return lastStepOf(
+    movements.flatMap((each) => (each.kind === 'scripted' ? each.paths : [])),
+    Math.max(1, step),
+  );
 }
 
 function* planPaths(
@@ -59,7 +96,7 @@ function* planPaths(
 
 /** Computes the initial links and the entries for nodes that move into or out of range of each other. */
 function* planLinks(
-  { until, step, range }: Mobility,
+  { until, step, range = 0 }: Mobility,
   paths: readonly MovementPath[],
 ): Incremental<Pick<MobilityPlan, 'links' | 'entries'>> {
   const tracker = new RangeTracker(
@@ -75,10 +112,7 @@ function* planLinks(
       if (at === 0) links.push(ends);
       else entries.push({ at, action: { do: isLinked ? 'link' : 'unlink', ends } });
     }
-    if (entries.length > INPUT_LIMITS.mobilityChanges.max)
-      throw invalidRequest(
-        `mobility generates more than ${INPUT_LIMITS.mobilityChanges.max} link changes; increase "step" or reduce the duration`,
-      );
+    checkChangeCount(entries.length, 'increase "step" or reduce the duration');
     yield { unit: 'commands', count: entries.length };
   }
   return { links, entries };
@@ -90,7 +124,7 @@ function lastStepOf(paths: readonly MovementPath[], step: number): number {
 }
 
 function* pathsOf(movement: Movement, names: readonly string[], until: number, random: Random): Iterable<MovementPath> {
-  if (movement.kind === 'scripted') return yield* movement.paths;
+  if (movement.kind !== 'randomWaypoint') return yield* movement.kind === 'scripted' ? movement.paths : [];
   const movers = names.filter((name) => matchesPatterns(movement.nodes, name));
   if (movers.length === 0)
     throw invalidRequest(`mobility selects no nodes: no node matches ${movement.nodes.join(', ') || 'an empty list'}`);
@@ -108,7 +142,7 @@ function estimateWaypoints({ width, height, speed, pause }: RandomWaypoint, unti
 }
 
 /** Returns the error for the path of `node`, or for all paths together. */
-function tooManyWaypointsError(node?: string): Error {
+export function tooManyWaypointsError(node?: string): Error {
   const excess =
     node === undefined
       ? `mobility generates more than ${INPUT_LIMITS.waypoints.max}`
@@ -138,7 +172,7 @@ function planRandomWaypoint(movement: RandomWaypoint, node: string, until: numbe
 }
 
 /** Throws INVALID_SETTING if the radio range is not positive or the time step is less than 1 ms. */
-function checkSteps({ range, step }: Mobility): void {
+function checkSteps({ range = 0, step }: Mobility): void {
   if (range <= 0) throw invalidSetting(`invalid mobility range ${range}: must be greater than 0`);
   if (step < 1) throw invalidSetting(`invalid mobility step ${step} ms: must be at least 1 ms`);
 }
@@ -147,7 +181,11 @@ function checkSteps({ range, step }: Mobility): void {
  * Checks that each path belongs to a distinct, known node and has valid waypoints, and that the paths are not too
  * expensive to sample.
  */
-function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], names: readonly string[]): void {
+function checkPaths(
+  { step, until, movements }: Mobility,
+  paths: readonly MovementPath[],
+  names: readonly string[],
+): void {
   const movingMs = paths.reduce(
     (sum, { waypoints }) => sum + Math.max(0, Math.min(until, endTimeOf(waypoints)) - (waypoints[0] ?? 0)),
     0,
@@ -158,16 +196,16 @@ function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], n
     );
   const known = new Set(names);
   const moving = new Set<string>();
-  for (const { node, waypoints } of paths) {
-    if (!known.has(node))
-      throw new PeersterError('UNKNOWN_NODE', `a mobility path refers to unknown node ${quoteInput(node)}`);
+  for (const { node } of paths) {
+    if (!known.has(node)) throw unknownNodeError('a mobility path', node);
     if (moving.has(node)) throw invalidRequest(`${node} has more than one path; keep only one`);
     moving.add(node);
-    checkWaypoints(node, waypoints);
   }
+  for (const each of movements)
+    if (each.kind === 'scripted' && each.trace === undefined) each.paths.forEach(checkWaypoints);
 }
 
-function checkWaypoints(node: string, waypoints: Waypoints): void {
+function checkWaypoints({ node, waypoints }: MovementPath): void {
   if (waypoints.length === 0) throw invalidRequest(`the path of ${node} is empty; add at least one waypoint`);
   let previous = -1;
   for (let offset = 0; offset < waypoints.length; offset += 3) {
@@ -199,16 +237,47 @@ export const RANDOM_WAYPOINT_FIELDS = {
 
 export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & DefinedFieldValues<typeof RANDOM_WAYPOINT_FIELDS>;
 
-export type Movement = { readonly kind: 'scripted'; readonly paths: readonly MovementPath[] } | RandomWaypoint;
+/** Explicit paths, or the paths of a position trace. */
+export interface ScriptedMovement {
+  readonly kind: 'scripted';
+  readonly paths: readonly MovementPath[];
+  /** Set for a trace. With `samples`, the file should list each node throughout, even while the node stands still. */
+  readonly trace?: 'samples' | 'journeys';
+}
+
+/** Links that a trace specifies directly. A contact trace is the only movement of its model. */
+export interface ContactTrace {
+  readonly kind: 'contacts';
+  readonly nodes: readonly string[];
+  /** The `link` and `unlink` entries, in time order. */
+  readonly entries: readonly TimelineEntry[];
+}
+
+export type Movement = ScriptedMovement | RandomWaypoint | ContactTrace;
 
 export const MOBILITY_FIELDS = {
-  range: { unit: 'amount', description: 'Radio range. Two nodes are linked while they are at most this far apart.' },
+  range: {
+    unit: 'amount',
+    description: 'Radio range. Two nodes are linked while they are at most this far apart.',
+    isOptional: true,
+  },
   step: { unit: 'duration', description: 'Interval at which links are recomputed from node positions.', default: 100 },
-  until: { unit: 'time', description: 'Time at which movement ends.' },
+  until: {
+    unit: 'time',
+    description:
+      'Time at which movement ends. The links then stay as they are. Default: `end`, or the last time of the paths and traces.',
+    isOptional: true,
+  },
 } as const satisfies FieldDefinitions;
 
 /**
  * A mobility model in which nodes are linked while they are within radio range. Nodes that have no movement are not
  * affected.
  */
-export type Mobility = DefinedFieldValues<typeof MOBILITY_FIELDS> & { readonly movements: readonly Movement[] };
+export interface Mobility {
+  /** Undefined for a contact trace. */
+  readonly range?: number;
+  readonly step: number;
+  readonly until: number;
+  readonly movements: readonly Movement[];
+}

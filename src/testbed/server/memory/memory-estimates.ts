@@ -139,9 +139,11 @@ export function countSelected(patterns: NodePatterns, nodes: number): number {
 /** Returns the expected number of pairs of moving nodes that are within range of each other. */
 function countContacts(mobility: Mobility | undefined, nodes: number): number {
   if (mobility === undefined) return 0;
+  const diameter = 2 * (mobility.range ?? 0);
   const contacts = mobility.movements.reduce((sum, movement) => {
     if (movement.kind === 'scripted') return sum + movement.paths.length ** 2 / 2;
-    const covered = (length: number): number => (length > 2 * mobility.range ? (2 * mobility.range) / length : 1);
+    if (movement.kind === 'contacts') return sum + Math.min(movement.entries.length, nodes ** 2 / 2);
+    const covered = (length: number): number => (length > diameter ? diameter / length : 1);
     return sum + (nodes ** 2 / 2) * covered(movement.width) * covered(movement.height);
   }, 0);
   return Math.min(INPUT_LIMITS.mobilityContacts.max, contacts);

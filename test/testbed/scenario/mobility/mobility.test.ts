@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
-import { parsePositionTrace } from '../../../../src/testbed/network-file/traces.js';
+import { parsePositionTrace } from '../../../../src/testbed/network-file/movement-files.js';
 import { PathPosition } from '../../../../src/testbed/scenario/mobility/geometry.js';
 import {
   type Mobility,
@@ -28,7 +28,7 @@ const move = (spec: Partial<Mobility>, seed = 1) =>
   runToCompletion(
     planMobility({ range: 100, step: 100, until: 60_000, movements: [WANDER], ...spec }, NAMES, new Random(seed)),
   );
-const scripted = (text: string): Movement => ({ kind: 'scripted', paths: parsePositionTrace(text) });
+const scripted = (text: string): Movement => parsePositionTrace(text);
 
 /** Returns every pair of nodes that is within range at the given time, computed by brute force. */
 function inRange(paths: readonly MovementPath[], at: number, range: number): string[] {
@@ -159,31 +159,5 @@ describe('planMobility', () => {
     [{ movements: [{ kind: 'scripted', paths: [{ node: 'n1', waypoints: [] }] }] }, /the path of n1 is empty/],
   ])('planMobility rejects %j with a helpful message', (spec, message) => {
     expect(() => move(spec)).toThrow(message);
-  });
-
-  test.each([
-    ['0 n1 1', 'line 1: "0 n1 1" must have a time, a node, x and y'],
-    ['0 n1 1 far', 'line 1: invalid y "far": must be a number'],
-    [
-      '# head\n5 n1 1 1\n5 n1 2 2',
-      'line 3: n1 has a position at 5 ms after a position at 5 ms; sort the lines of each node by time',
-    ],
-  ])('parsePositionTrace rejects %j and reports the line number', (text, message) => {
-    expect(() => parsePositionTrace(text)).toThrow(message);
-  });
-
-  test('parsePositionTrace prefers the column "x" to a column whose name starts with it', () => {
-    const [path] = parsePositionTrace('time,node,x_speed,y_speed,x,y\n0,a,8,9,1,2');
-    expect(path?.waypoints).toEqual([0, 1, 2]);
-  });
-
-  test.each([
-    ['0 a 0 0\n5 a 1 0\n0 b 0 0\n9 b 1 0', [expect.stringMatching(/1 of 2 nodes .* a from 0 to 5000 ms.*churn trace/)]],
-    ['0 a 0 0\n9 a 1 0\n5 b 0 0\n9 b 1 0', [expect.stringMatching(/b from 5000 to 9000 ms.*keep gossiping/)]],
-    ['0 a 0 0\n9 a 1 0\n0 b 0 0\n9 b 1 0', []],
-  ])('parsePositionTrace adds a note if a node enters late or leaves early: %j', (text, expected) => {
-    const notes: string[] = [];
-    parsePositionTrace(`time_s node x y\n${text}`, (note) => notes.push(note));
-    expect(notes).toEqual(expected);
   });
 });

@@ -1,0 +1,256 @@
+// Tests the readers of movement files and contact traces, and the defaults that a trace provides.
+
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../src/core/protocol/random.js';
+import { parseContactTrace } from '../../../src/testbed/network-file/contact-files.js';
+import { parsePositionTrace } from '../../../src/testbed/network-file/movement-files.js';
+import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
+import { formatNetworkFile } from '../../../src/testbed/network-file/write/network-file.js';
+import { PathPosition } from '../../../src/testbed/scenario/mobility/geometry.js';
+import { planScenario } from '../../../src/testbed/scenario/plan-scenario.js';
+import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
+import { runToCompletion } from '../../../src/testbed/scenario/topology/incremental.js';
+
+const POSITIONS = 'mobility: { range: 100, move: { positions: trace } }';
+const CONTACTS = 'mobility: { contacts: trace }';
+
+const read = (yaml: string, trace: string) => parseNetworkFile(`workload: once\n${yaml}`, 'net.yaml', () => trace);
+
+/** Returns the initial links and the link changes of a scenario as text. */
+function linksOf(scenario: Scenario): string[] {
+  const { topology, entries } = runToCompletion(planScenario(scenario, new Random(1)));
+  return [
+    ...(topology as string[][]).map((ends) => `0 link ${ends.join('-')}`),
+    ...entries.map(({ at, action }) => `${at} ${action.do} ${'ends' in action ? action.ends.join('-') : ''}`),
+  ];
+}
+
+/** Returns the position of the first node of a trace at each of the times, which are in seconds. */
+function follow(trace: string, ...times: number[]): string[] {
+  const position = new PathPosition(parsePositionTrace(trace).paths[0]?.waypoints ?? []);
+  return times.map((time) => {
+    position.advanceTo(1_000 * time);
+    return position.isPresent ? `${position.x},${position.y}` : 'absent';
+  });
+}
+
+const vehicle = (id: number | string, x: number) => `<vehicle id="${id}" x="${x}" y="0.00" lane="a_0"/>\n`;
+const fcd = (steps: Record<string, string>) =>
+  `<?xml version="1.0"?>\n<!-- <vehicle id="no"/> -->\n<fcd-export>\n${Object.entries(steps)
+    .map(([time, content]) => `<timestep time="${time}">\n${content}</timestep>\n`)
+    .join('')}</fcd-export>\n`;
+const ferryAt = (x: number) => vehicle(0, 0) + vehicle(1, x) + vehicle(2, 1_000);
+
+/** In each file, node 1 leaves node 0 at 2 s and drives to node 2 at 50 m/s. The last value is the last line, cut short. */
+const FERRY = [
+  ['a table', POSITIONS, 'time_s node x y\n0 0 0 0\n0 1 50 0\n0 2 1000 0\n2 1 50 0\n22 1 1050 0\n', '22 1 10'],
+  [
+    'ns-2',
+    POSITIONS,
+    `${[0, 50, 1_000].map((x, node) => `$node_(${node}) set X_ ${x}\n$node_(${node}) set Y_ 0\n$node_(${node}) set Z_ 0\n`).join('')}$god_ set-dist 0 1 1\n$ns_ at 2.0 "$node_(1) setdest 1050.0 0.0 50.0"\n`,
+    '$ns_ at 2.0 "$node_(1) setdest 1050.0 0.0 5',
+  ],
+  [
+    'the ONE',
+    POSITIONS,
+    '100 122 0 1050 0 10\n100 0 0 0\n100 1 50 0\n100 2 1000 0\n102 1 50 0\n122 1 1050 0\n',
+    '122 1 10',
+  ],
+  ['BonnMotion', POSITIONS, '0.0 0.0 0.0\n0.0 50.0 0.0 2.0 50.0 0.0 22.0 1.05E3 0.0\n0.0 1000.0 0.0\n', '0.0 1000'],
+  ['BonnMotion in 3D', POSITIONS, '#3D\n0 0 0 5\n0 50 0 5 2 50 0 5 22 1050 0 9\n0 1000 0 5\n', '0 1000 0'],
+  ['SUMO', POSITIONS, fcd({ 0: ferryAt(50), 2: ferryAt(50), 22: ferryAt(1_050) }), '</fcd-'],
+  ['CONN lines', CONTACTS, '0.00 CONN 0 1 up\n3.10 CONN 1 0 down\n19.00 CONN 1 2 up\n', '19.00 CONN 1 2 u'],
+  ['a table of contacts', CONTACTS, 'start_s,end_s,a,b\n0,3.1,0,1\n19,99,1,2\n', '19,99,1'],
+] as const;
+
+describe.each(FERRY)('%s', (_format, yaml, trace, cut) => {
+  const links = ['0 link 0-1', '3100 unlink 0-1', '19000 link 1-2'];
+
+  test('the trace provides the nodes and their links', () => {
+    const scenario = read(`${yaml}\nend: 21 s`, trace);
+    expect(scenario.nodes).toEqual([{ name: '0' }, { name: '1' }, { name: '2' }]);
+    expect(linksOf(scenario)).toEqual(links);
+  });
+
+  test('a byte order mark, Windows line breaks, comments and empty lines do not change the links', () => {
+    const untidy = `\ufeff# A ferry\n\n${trace.replaceAll('\n', '\n \t\n# Comment\n')}`.replaceAll('\n', '\r\n');
+    expect(linksOf(read(`${yaml}\nend: 21 s`, untidy))).toEqual(links);
+  });
+
+  test('the error for a truncated file names its last line', () => {
+    const lines = [...trace.split('\n').slice(0, -2), cut];
+    expect(() => read(yaml, lines.join('\n'))).toThrow(`trace: line ${lines.length}: `);
+  });
+
+  test('formatNetworkFile writes the links of the trace to the timeline', () => {
+    const written = formatNetworkFile(read(`${yaml}\nend: 21 s`, trace));
+    expect(linksOf(parseNetworkFile(written, 'copy.yaml'))).toEqual(links);
+  });
+});
+
+describe('parsePositionTrace', () => {
+  const at = (time: number, command: string) => `$ns_ at ${time} "$node_(0) ${command}"\n`;
+  const START = '$node_(0) set X_ 0\n$node_(0) set Y_ 0\n';
+
+  test('a later setdest interrupts an earlier one, wherever it is in the file', () => {
+    const trace = at(5, 'setdest 40 30 10') + at(1, 'setdest 100 0 10') + START;
+    expect(follow(trace, 0, 3, 5, 6.5, 60)).toEqual(['0,0', '20,0', '40,0', '40,15', '40,30']);
+  });
+
+  test('a setdest without speed stops the node, and a scheduled set moves it at once', () => {
+    const trace = START + at(0, 'setdest 100 0 10') + at(2, 'setdest 100 0 0') + at(4, 'set X_ 7') + at(4, 'set Y_ 8');
+    expect(follow(trace, 2, 3.999, 4, 9)).toEqual(['20,0', '20,0', '7,8', '7,8']);
+  });
+
+  test('a vehicle of SUMO is absent before, between and after the time steps that list it', () => {
+    const trace = fcd({ 0: '', 1: vehicle('a', 0), 2: vehicle('a', 10), 3: '', 4: vehicle('a', 50) });
+    expect(follow(trace, 0.9, 1, 1.5, 2, 2.1, 3.9, 4, 4.1).join(' ')).toBe(
+      'absent 0,0 5,0 10,0 absent absent 50,0 absent',
+    );
+  });
+
+  test('a person of SUMO does not clash with a vehicle that has the same ID', () => {
+    const { paths } = parsePositionTrace(
+      fcd({ '00:01:00': `${vehicle('a&amp;b', 1)}<person y='2' x='1' id='a&amp;b'/>` }),
+    );
+    expect(paths.map(({ node, waypoints }) => [node, waypoints[3]])).toEqual([
+      ['a&b', 60_000],
+      ['person_a&b', 60_000],
+    ]);
+  });
+
+  test('the column "x" is preferred to a column whose name starts with it', () => {
+    expect(follow('time,node,x_speed,y_speed,x,y\n0,a,8,9,1,2', 0)).toEqual(['1,2']);
+  });
+
+  test('a long table keeps its header, its quoted fields and its line numbers throughout', () => {
+    const rows = Array.from({ length: 1_000 }, (_, time) => `0,${time},"a, b",${time},"two\nlines"\n`);
+    const trace = `y,time_s,node,x,remark\n${rows.join('')}`;
+    expect(follow(trace, 199, 200, 999)).toEqual(['199,0', '200,0', '999,0']);
+    expect(() => follow(`${trace}0,1000,a,far`)).toThrow('line 2002: invalid x "far"');
+  });
+
+  test.each(['0.5, 1, 10, 20, 0', '0.5;a;1;2', '0.5\ta\t1\t2\t3\t4', '| 0.5 | a | 1 | 2 | 3 |', '500 a 1 2 3'])(
+    'the header that the error advises for %j makes the table valid',
+    (row) => {
+      let header: string | undefined;
+      try {
+        parsePositionTrace(row);
+      } catch (error) {
+        header = /add the header line "([^"]+)"/.exec((error as Error).message)?.[1];
+      }
+      expect(parsePositionTrace(`${header}\n${row}`).paths).toHaveLength(1);
+    },
+  );
+
+  test.each([
+    ['0 n1 1', 'line 1: "0 n1 1" must have a time, a node, x and y'],
+    ['0 n1 1 far', 'line 1: invalid y "far": must be a number'],
+    ['# head\n5 n1 1 1\n5 n1 2 2', 'line 3: n1 has a position at 5 ms after a position at 5 ms; sort the'],
+    ['time,node,x,y\n0.5,a,1,1', 'if the times are in seconds, rename the column "time" to "time_s"'],
+    ['# nothing', 'the trace has no positions'],
+    ['$node_(0) set X_ 1', 'line 1: node 0 has only one initial coordinate'],
+    [START + at(1, 'setdest 1 1 -1'), 'line 3: invalid speed -1'],
+    [START + at(-1, 'setdest 1 1 1'), 'line 3: invalid time -1'],
+    ['10 20 0 9 0 9\n5 a 1 1', 'line 2: "5 a 1 1" is earlier than the first time in the header'],
+    ['0 1 1 9 2 2 5 3 3', 'line 1: 0 has a position at 5000 ms after a position at 9000 ms'],
+    ['<routes/>', "line 1: this XML file is not SUMO's floating car data"],
+    [fcd({ 0: '<vehicle id="a" speed="1"/>' }), /^line 5: .* lacks the attribute "x"/],
+    ['<!-- <fcd-output.geo value="true"/> -->\n<fcd-export/>', 'run SUMO without --fcd-output.geo'],
+    ['1 CONN 1 2 up', 'use it as "mobility: { contacts: FILE }"'],
+  ])('%j is rejected', (text, message) => {
+    expect(() => parsePositionTrace(text)).toThrow(message);
+  });
+});
+
+describe('parseContactTrace', () => {
+  test.each([
+    'start_s end_s node1 node2\n4 6 a b\n1 3 a b\n2 4 b a',
+    'Source,Target,Start time (ms),End time (ms)\na,b,1000,6000\na,b,2000,3000',
+    '1 CONN a b up wifi\n2 CONN b a UP radio\n3 CONN a b down wifi\n4 CONN a b down\n4 CONN a b up\n6 CONN a b down',
+  ])('two nodes are linked while any of their contacts is open: %j', (trace) => {
+    const scenario = read(CONTACTS, trace);
+    expect([linksOf(scenario), scenario.notes]).toEqual([['1000 link a-b', '6000 unlink a-b'], []]);
+  });
+
+  test('the events without an effect get notes', () => {
+    const trace = '0 C M1 a b 100\n1 CONN a b down\n2 CONN a b up\n2 CONN a b down\n3 CONN a b up';
+    const scenario = read(CONTACTS, trace);
+    expect(linksOf(scenario)).toEqual(['3000 link a-b']);
+    expect(scenario.notes).toEqual([
+      'trace: ignored 1 message event; use "workload" to publish messages',
+      'trace: ignored 1 "down" event without an open contact',
+      'trace: ignored 1 contact without a duration',
+    ]);
+  });
+
+  test('Unix timestamps count from the first contact', () => {
+    const trace = 'start_s end_s a b\n1700000005 1700000006 a c\n1700000000 1700000002 a b';
+    expect(linksOf(read(CONTACTS, trace))).toEqual([
+      '0 link a-b',
+      '2000 unlink a-b',
+      '5000 link a-c',
+      '6000 unlink a-c',
+    ]);
+  });
+
+  test.each([
+    ['5 3 a b', 'line 1: "5 3 a b" ends before it starts'],
+    ['1 2 a a', 'line 1: "1 2 a a" is a contact of a with itself'],
+    ['0.5,2,a,b,1.5', 'add the header line "start_s,end_s,node1,node2,extra1"'],
+    ['start,end,node1\n1,2,a', 'lacks the column "node2"'],
+    ['', 'the trace has no contacts'],
+  ])('%j is rejected', (text, message) => {
+    expect(() => parseContactTrace(text)).toThrow(message);
+  });
+});
+
+describe('a network file with a trace', () => {
+  const TABLE = 'time_s node x y\n0 10 0 0\n0 9 50 0\n200 10 100 0\n600.05 9 150 0';
+
+  test.each([
+    [POSITIONS, 600_100, { kind: 'converged', timeout: 660_100 }],
+    [`${POSITIONS}\nend: 10 s`, 10_000, { kind: 'at', ms: 10_000 }],
+    [`${POSITIONS}\ntimeout: 10 s`, 600_100, { kind: 'converged', timeout: 10_000 }],
+    [POSITIONS.replace('{', '{ until: 100 s,'), 100_000, { kind: 'converged', timeout: 160_000 }],
+  ])('%j has the defaults of its trace', (yaml, until, end) => {
+    expect(read(yaml, TABLE)).toMatchObject({ nodes: [{ name: '9' }, { name: '10' }], mobility: { until }, end });
+  });
+
+  test('the vehicles of SUMO have no links after the last time step', () => {
+    expect(linksOf(read(POSITIONS, fcd({ 0: ferryAt(50), 1: ferryAt(50) })))).toEqual([
+      '0 link 0-1',
+      '1100 unlink 0-1',
+    ]);
+  });
+
+  test.each([
+    ['', TABLE, [expect.stringMatching(/1 of 2 nodes .* 10 from 0 to 200000 ms.*churn trace/)]],
+    [
+      '',
+      '0 9 0 9 0 9\n0 a 0 0\n5 b 0 0\n9 a 1 0\n9 b 1 0',
+      [expect.stringMatching(/b from 5000 to 9000 ms.*keep gossiping/)],
+    ],
+    ['end: 100 s', TABLE, []],
+    ['', FERRY[1][2], []],
+    ['', '0 1 5 5 6 6\n1 1 5 5 6 6', [expect.stringContaining('read as a BonnMotion file')]],
+  ])('a note reports doubtful positions within the run: %j, %j', (keys, trace, notes) => {
+    expect(read(`${POSITIONS}\n${keys}`, trace).notes).toEqual(notes);
+  });
+
+  test.each([
+    [
+      `nodes: 2\n${CONTACTS}`,
+      '3:13: the contact trace refers to unknown node "0"; add it to "nodes", or remove "nodes"',
+    ],
+    ['mobility: { contacts: trace, range: 5 }', '"range" cannot be combined with "contacts"'],
+    ['mobility: { range: 5 }', '"mobility" requires "range" and "move", or "contacts"'],
+    [`${CONTACTS}\ntimeline: { at: 1 s, link: ["0", "1"] }`, 'changes the links of a moving node'],
+    [
+      'nodes: 2\nmobility: { range: 5, move: { randomWaypoint: { width: 9, height: 9, speed: 1 } } }',
+      'random movement never ends',
+    ],
+  ])('%j is rejected', (yaml, message) => {
+    expect(() => read(yaml, '1 CONN 0 1 up')).toThrow(message);
+  });
+});
