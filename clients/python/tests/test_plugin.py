@@ -292,8 +292,6 @@ def test_diagram_ends_with_the_error(pytester: pytest.Pytester, statement: str) 
 def test_junit_xml_and_the_terminal_each_show_the_timeline_and_the_command_once(
     pytester: pytest.Pytester, flags: str
 ) -> None:
-    if flags == "--tb=line" and pytest.version_tuple < (9,):
-        pytest.skip("older versions of pytest print only one line for each failure")
     pytester.makepyfile("""
         import pytest
 

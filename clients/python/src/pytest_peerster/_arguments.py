@@ -70,15 +70,12 @@ def _parse_command_line(config: pytest.Config) -> list[tuple[argparse.Action, st
         def __call__(self, _parser: object, _namespace: object, values: Any, name: str | None = None) -> None:
             uses.append((self, str(name), [values] if isinstance(values, str) else values or []))
 
-    original = config._parser.optparser
-    parser = argparse.ArgumentParser(
-        add_help=False, allow_abbrev=False, fromfile_prefix_chars=original.fromfile_prefix_chars
-    )
-    for option in original._actions:
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False, fromfile_prefix_chars="@")
+    for option in config._parser.optparser._actions:
         if option.option_strings:
             parser.add_argument(*option.option_strings, dest=option.dest, nargs=option.nargs, action=Record)
     words = [os.fspath(word) for word in config.invocation_params.args]
-    if parser.fromfile_prefix_chars:  # The failed test may have changed the working directory.
-        words = [f"@{config.invocation_params.dir / word[1:]}" if word.startswith("@") else word for word in words]
+    # The failed test may have changed the working directory.
+    words = [f"@{config.invocation_params.dir / word[1:]}" if word.startswith("@") else word for word in words]
     parser.parse_known_args(words)
     return uses
