@@ -6,4 +6,4 @@ apt-get install -y python3-venv
 python3 -m venv /autograder/uv
 /autograder/uv/bin/pip install uv
 /autograder/uv/bin/uv venv --seed --python 3.15 /autograder/venv
-/autograder/venv/bin/pip install "$(echo /autograder/source/handout/peerster-*.whl)[node]" pytest pytest-timeout
+/autograder/venv/bin/pip install "$(echo /autograder/source/handout/peerster-*.whl)[node]" pytest

@@ -57,6 +57,11 @@ def add_options(parser: pytest.Parser) -> None:
         metavar="N",
         help="run each test that uses a network N times with different seeds (default: $PEERSTER_TEST_RUNS, or 1)",
     )
+    group.addoption(
+        "--peerster-grades",
+        metavar="FILE",
+        help="score the tests by their points markers, and write the results to FILE in Gradescope's format",
+    )
 
 
 def read_options(config: pytest.Config) -> Options:

@@ -10,9 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from pytest_peerster import _points
 from pytest_peerster._arguments import CONFTEST_OPTIONS, option_names, select_arguments
 from pytest_peerster._digests import REAL_TIME_CAVEAT, check_replay
 from pytest_peerster._failed_seeds import FailedSeeds
+from pytest_peerster._grades import Grader
 from pytest_peerster._launcher import LAUNCHER, SHARED_LAUNCHER, find_launcher
 from pytest_peerster._options import OPTIONS, SHARED_SEED, add_options, read_options
 from pytest_peerster._owners import Owner, Owners, fail_if_any
@@ -60,6 +62,9 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[_OWNERS] = Owners()
     config.stash[_FAILED_SEEDS] = FailedSeeds(config)
     config.pluginmanager.register(config.stash[_FAILED_SEEDS], "peerster-failed-seeds")
+    config.pluginmanager.register(_points, "peerster-points")
+    if path := config.getoption("--peerster-grades"):
+        config.pluginmanager.register(Grader(config, path), "peerster-grades")
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
@@ -156,6 +161,8 @@ def _peerster_run() -> None:
 
 @pytest.fixture(scope="session")
 def _peerster_factory(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Factory:
+    if pytest.version_tuple < (9,):
+        pytest.fail(f"Peerster's fixtures require pytest 9 or later, not {pytest.__version__}", pytrace=False)
     from pytest_peerster._factory import Factory
 
     stash = pytestconfig.stash

@@ -1,10 +1,9 @@
 """Tests for chat.py. Every test requires delivery, because a chat that shows nothing never violates causal order."""
 
 import itertools
-import logging
 import os
 import random
-from functools import partial, wraps
+from functools import partial
 from pathlib import Path
 
 import peerster
@@ -14,12 +13,14 @@ SUBMISSION = Path(os.environ.get("LAB_SUBMISSION", Path(__file__).parent))
 NODES = ["n1", "n2", "n3", "n4"]
 
 
+@pytest.mark.points(10)
 def test_delivery(room):
     for name in NODES:
         room.post(name, count=2)
     room.await_delivery()
 
 
+@pytest.mark.points(15)
 def test_partition(room):
     for side in ["n3"], ["n1", "n2"]:
         room.network.partition(side)
@@ -33,6 +34,7 @@ def test_partition(room):
         room.await_delivery()
 
 
+@pytest.mark.points(15)
 def test_causal_order(room):
     # n3 receives the first conversation at once, grouped by origin, and the second in any order, seconds apart.
     for fault in peerster.faults.partition("n3"), peerster.faults.delay(0, 20, at="n3"):
@@ -45,49 +47,48 @@ def test_causal_order(room):
     room.await_delivery()
 
 
+@pytest.mark.points(15)
 def test_late_question(room):
     # n4 sees a question and then many unrelated posts before it replies. n3 receives everything but the question.
     room.converse(["n1", "n4"])
     room.await_delivery()
     for name in "n2", "n3":
-        room.replicas[name].inbox.delay("n1")
+        room.delay(name, "n1")
     for name, count in ("n1", 1), ("n2", 12), ("n4", 12):
         room.post(name, count)
         room.await_delivery(["n4"])
-    room.replicas["n2"].inbox.release("n1")
+    room.release("n2", "n1")
     room.outlast_timeouts()
-    room.replicas["n3"].inbox.delay("n4")
+    room.delay("n3", "n4")
     room.converse(["n4", "n2"] * 3)
     for origin in "n4", "n1":  # The question arrives last, and unblocks a chain of replies that is out of order.
-        room.replicas["n3"].inbox.release(origin)
+        room.release("n3", origin)
         room.run(1)
     room.await_delivery()
 
 
+@pytest.mark.points(15)
 def test_random_order(room):
     generator = random.Random(room.network.seed)
     pairs = list(itertools.permutations(NODES, 2))
     for _ in range(24):
         for name, origin in generator.sample(pairs, 6):
-            inbox = room.replicas[name].inbox
-            generator.choice([inbox.delay, inbox.release])(origin)
+            generator.choice([room.delay, room.release])(name, origin)
         room.post(generator.choice(NODES))
         room.run(0.5)
     for name, origin in pairs:
-        room.replicas[name].inbox.release(origin)
+        room.release(name, origin)
     room.await_delivery()
 
 
+@pytest.mark.points(10)
 def test_restart(room):
-    for name, observer in ("n1", "n3"), ("n3", "n2"), ("n1", "n4"):
+    for name in "n1", "n3", "n1":
         room.post(name)
         room.await_delivery()
-        room.replicas[observer].inbox.delay(name)  # The posts after the restart overtake the last post before it.
         room.post(name)
         room.network.restart(name)
         room.post(name)
-        room.await_delivery([each for each in NODES if each != observer])
-        room.replicas[observer].inbox.release(name)
         room.await_delivery()
     room.network.kill("n1")
     room.converse(["n4", "n2", "n4"])
@@ -95,6 +96,22 @@ def test_restart(room):
     room.await_delivery()
 
 
+@pytest.mark.points(10)
+def test_lost_disk(diskless_room):
+    room = diskless_room
+    for name, observer in ("n1", "n3"), ("n3", "n2"), ("n1", "n4"):
+        others = [each for each in NODES if each != observer]
+        room.delay(observer, name)  # The post after the restart overtakes the last post before it.
+        room.post(name)
+        room.await_delivery(others)
+        room.network.restart(name)
+        room.post(name)
+        room.await_delivery(others)
+        room.release(observer, name)
+        room.await_delivery()
+
+
+@pytest.mark.points(10)
 def test_random_faults(room):
     generator = random.Random(room.network.seed)
     for _ in range(15):
@@ -112,6 +129,13 @@ def room(peerster_network):
         yield Room(network, loop)
 
 
+@pytest.fixture
+def diskless_room(peerster_network):
+    network = peerster_network("ring", nodes=len(NODES))
+    with peerster.EventLoop(network) as loop:
+        yield Room(network, loop)
+
+
 def fail(reason):
     pytest.fail(reason, pytrace=False)
 
@@ -124,6 +148,7 @@ class Room:
         self.causes = {}  # For each text, the texts that must precede it.
         self.posted = {}  # The author of each text whose `post` has returned. A crash during `post` may lose a text.
         self.has_traffic = False
+        self.holds = {}
         self.start_chat = peerster.load_application(SUBMISSION / "chat.py", "Chat")
         self.replicas = loop.start(partial(Replica, self))
 
@@ -139,6 +164,21 @@ class Room:
 
         self.loop.run_until(is_done, timeout=None)
         timer.cancel()
+
+    def delay(self, name, origin):
+        """Holds the origin's next message to a node until `release`. The origin's later messages wait behind it.
+
+        Network faults rarely separate a reply from its question for long, because nodes forward both messages.
+        """
+        if (name, origin) not in self.holds:
+            matches = itertools.count()
+            self.holds[name, origin] = self.loop.hold(
+                lambda receiver, message: (receiver, message.origin) == (name, origin) and next(matches) == 0
+            )
+
+    def release(self, name, origin):
+        if hold := self.holds.pop((name, origin), None):
+            hold.release()
 
     def outlast_timeouts(self):
         """Runs for 11 minutes of virtual time, or less if the chat's timers would take too much real time."""
@@ -190,7 +230,6 @@ class Replica:
         self.room, self.app, self.shown, self.is_ready = room, app, [], False
         app.on_caught_up(lambda: setattr(self, "is_ready", True))
         app.on_message(lambda _: setattr(room, "has_traffic", True))
-        self.inbox = Inbox(app)
         self.chat = room.start_chat(app)
 
     def post(self, count):
@@ -211,46 +250,3 @@ class Replica:
             if missing := [cause for cause in self.room.causes[text] if cause not in self.shown]:
                 fail(f"causal order: {name} shows {text!r} before {missing[0]!r}, which its author had seen or written")
             self.shown.append(text)
-
-
-class Inbox:
-    """Delays messages between a node and its chat, by wrapping the handlers that the chat passes to `app.on_message`.
-
-    Network faults rarely separate a reply from its question for long, because nodes forward both messages.
-    """
-
-    def __init__(self, app):
-        self.app, self.origins_to_delay = app, set()
-        self.queues = {}  # The delayed messages and their handlers, by origin and epoch.
-        self.subscribe, app.on_message = app.on_message, self.on_message
-
-    def delay(self, origin):
-        """Delays the origin's next message, and all later messages of that epoch, until `release`."""
-        self.origins_to_delay.add(origin)
-
-    def release(self, origin):
-        self.origins_to_delay.discard(origin)
-        for key in self.queues:
-            if key[0] == origin:
-                self.app.call_later(0, partial(self.deliver_next, key))
-
-    def on_message(self, handler, **options):
-        @wraps(handler)
-        def receive(message):
-            key = message.origin, message.epoch
-            if key not in self.queues and message.origin not in self.origins_to_delay:
-                return handler(message)
-            logging.warning("the test delays message %d of %s", message.id, message.origin)  # Appears in the timeline.
-            self.origins_to_delay.discard(message.origin)
-            self.queues.setdefault(key, []).append((handler, message))
-
-        self.subscribe(receive, **options)
-
-    def deliver_next(self, key):
-        if not self.queues.get(key):
-            self.queues.pop(key, None)
-            return
-        handler, message = self.queues[key].pop(0)
-        logging.warning("the test releases message %d of %s", message.id, message.origin)
-        handler(message)
-        self.app.call_later(0, partial(self.deliver_next, key))

@@ -22,7 +22,7 @@ from types import FrameType
 _GRACE_PERIOD_SECONDS = 1.0
 _POLL_INTERVAL_SECONDS = 0.1
 """Maximum length of one wait. A signal does not end the wait on Windows, or if another thread receives the signal."""
-_SIGNALS = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGALRM") if hasattr(signal, name)]
+_SIGNALS = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGALRM", "SIGPROF") if hasattr(signal, name)]
 
 
 class _Handler:

@@ -1,0 +1,142 @@
+"""Scores the tests by their ``points`` markers, and writes the results in Gradescope's format (``--peerster-grades``)."""
+
+import json
+import os
+import re
+from collections.abc import Generator
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from pytest_peerster._points import CheckerTimeout, read_points
+from pytest_peerster._runs import name_without_repetitions, replay_command
+
+_MAX_FEEDBACK_CHARACTERS = 20_000
+_REVIEW = "This test needs review"
+
+
+@dataclass
+class _Test:
+    """All runs of one test. ``failure`` is the feedback of the first run that has not passed."""
+
+    name: str
+    points: float
+    remaining_runs: int = 0
+    failure: str | None = None
+
+    @property
+    def score(self) -> float:
+        return self.points if self.failure is None and not self.remaining_runs else 0
+
+
+class Grader:
+    """A pytest plugin that rewrites the file around every run, because a submission can end the process at any time."""
+
+    def __init__(self, config: pytest.Config, path: str) -> None:
+        if config.getoption("numprocesses", None):
+            raise pytest.UsageError("--peerster-grades runs the tests in one process: remove -n")
+        self._path = config.invocation_params.dir / path
+        self._tests: dict[str, _Test] = {}
+        self._test_of_run: dict[str, _Test] = {}
+        self._ending = "pytest has run no test."  # The explanation for all that is unfinished if the process ends now.
+        self._summary = ""
+        self._doubt = ""  # The reason why the failure of the current run may not be the submission's fault.
+        try:
+            self._write()
+        except OSError as error:
+            raise pytest.UsageError(f'invalid --peerster-grades value "{path}": {error}') from error
+
+    def pytest_collectreport(self, report: pytest.CollectReport) -> None:
+        if report.failed:
+            self._ending = f"pytest could not load the tests.\n{report.longreprtext}"
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_collection_finish(self, session: pytest.Session) -> None:
+        self._path.unlink()  # An invalid marker is the instructor's mistake, and must not result in a grade.
+        has_one_file = len({item.path for item in session.items}) == 1
+        for item in session.items:
+            name = f"{item.parent.nodeid if item.parent else ''}::{name_without_repetitions(item)}"
+            if (marker := read_points(item)) is None:
+                raise pytest.UsageError(f"{name} has no points: add @pytest.mark.points(N), or deselect the test")
+            test = self._tests.setdefault(name, _Test(name.partition("::")[2] if has_one_file else name, marker.points))
+            test.remaining_runs += 1
+            self._test_of_run[item.nodeid] = test
+        # pytest would run all tests with one seed first, so that an exit would leave every test unfinished.
+        positions = {test.name: position for position, test in enumerate(self._tests.values())}
+        session.items.sort(key=lambda item: positions[self._test_of_run[item.nodeid].name])
+        self._write()
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self, item: pytest.Item) -> None:
+        if (test := self._test_of_run[item.nodeid]).failure is not None:
+            pytest.skip("the test has failed with an earlier seed")
+        self._ending = f"grading stopped during or after {test.name}. Replay:\n{replay_command(item, set(), [])}"
+        self._write()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, object, object]:
+        self._doubt = _find_doubt(call.excinfo.value) if call.excinfo else ""
+        return (yield)
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        test = self._test_of_run[report.nodeid]
+        if test.failure is None and not report.passed:
+            doubt = "it was skipped, or is expected to fail" if report.skipped else self._doubt
+            test.failure = _format_feedback((f"{_REVIEW}: {doubt}.\n" if doubt else "") + report.longreprtext)
+            self._write()
+        if report.when == "teardown":
+            test.remaining_runs -= 1
+            if not test.remaining_runs:
+                self._write()
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        terminalreporter.write_line(f"peerster: {self._summary.splitlines()[0]}")
+
+    def _write(self) -> None:
+        entries, review_count = [], 0
+        for test in self._tests.values():
+            unfinished = _format_feedback(f"{_REVIEW}: {self._ending}") if test.remaining_runs else ""
+            output = unfinished if test.failure is None else test.failure
+            review_count += output.startswith(_REVIEW)
+            entry = {"name": test.name, "score": test.score, "max_score": test.points}
+            entries.append(entry | {"output": output} if output else entry)
+        score, total = (
+            sum(each.score for each in self._tests.values()),
+            sum(each.points for each in self._tests.values()),
+        )
+        self._summary = f"{score:g} of {total:g} points"
+        if not entries:
+            self._summary = _format_feedback(f"The submission needs review: {self._ending}")
+        elif review_count:
+            self._summary += (
+                f"; the submission needs review, because {review_count} of {len(entries)} tests are undecided"
+            )
+        self._path.parent.mkdir(parents=True, exist_ok=True)
+        temporary = Path(f"{self._path}.partial")
+        temporary.write_text(json.dumps({"score": score, "output": self._summary, "tests": entries}, indent=2) + "\n")
+        temporary.replace(self._path)
+
+
+def _find_doubt(error: BaseException) -> str:
+    """Returns the reason why an exception is no verdict on the submission, or an empty string."""
+    from peerster import PeersterError, UndecidedError
+
+    if isinstance(error, PeersterError) and error.reason == "NOT_STARTED":
+        return "Peerster could not start"
+    cause = error.__cause__ if isinstance(error, PeersterError) else error  # The loop wraps the errors of handlers.
+    return "the checker has reached its limit" if isinstance(cause, UndecidedError | CheckerTimeout) else ""
+
+
+def _format_feedback(text: str) -> str:
+    """Adapts a failure text to the student's machine, where a replay prints its own trace and shrink command."""
+    text = re.sub(r"^(trace: |diagram: |-+ peerster, command to shrink -+\n).*\n?", "", text, flags=re.M)
+    # Removes the grader's interpreter from the replay command. PYTHONHASHSEED fixes the order of sets of strings.
+    hash_seed = os.environ.get("PYTHONHASHSEED", "")
+    command = rf"\1PYTHONHASHSEED={hash_seed} pytest " if hash_seed.isdecimal() else r"\1pytest "
+    text = re.sub(
+        r"^((?:PEERSTER_\w+=\S* )*)(?:.* -\w*m |\S*/)?pytest (?=.* --peerster-runs )", command, text, flags=re.M
+    )
+    if len(text) > _MAX_FEEDBACK_CHARACTERS:
+        text = f"{text[: _MAX_FEEDBACK_CHARACTERS // 2]}\n[...]\n{text[-_MAX_FEEDBACK_CHARACTERS // 2 :]}"
+    return re.sub("[\0-\x08\x0b-\x1f\ud800-\udfff]", "?", text)  # Many JSON parsers and databases reject some of these.
