@@ -1,0 +1,134 @@
+"""Runs the tests of examples/lab/store on correct and faulty stores."""
+
+import re
+import runpy
+import shutil
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from peerster import EventLoop
+from peerster.testing import StartNetwork
+
+from .labs import LAB, grade, shell_environment
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform == "win32", reason="the grader needs process groups")]
+
+SOLUTION = (LAB / "store/solution/store.py").read_text(encoding="utf-8")
+CORRECT_STORES = {
+    "quorums": SOLUTION,
+    "Raft": Path(__file__).with_name("lab_raft_store.py").read_text(encoding="utf-8"),
+}
+
+WRITE_BACK = "self.ask(key, entry, lambda _: done(entry[1]))"
+QUORUM = "len(replies) > len(self.servers) // 2"
+DISK_WRITE = "self.disk.write(key, self.newest[key], reply)"
+DISK_READ = "self.disk.read(key, [[0, 0], None])"
+RETRY = "self.app.call_later(RETRY_SECONDS, send)"
+# For each mistake, a test that detects it, and the replacements that introduce it into the solution.
+WRONG_STORES = {
+    "no write-back": ("test_slow_write", {WRITE_BACK: "done(entry[1])"}),
+    "does not await the write-back": ("test_slow_write", {WRITE_BACK: "(self.ask(key, entry, id), done(entry[1]))"}),
+    "quorum of n // 2": ("test_partition", {QUORUM: QUORUM.replace(">", ">=")}),
+    "quorum of half": ("test_partition", {QUORUM: "len(replies) >= len(self.servers) / 2"}),
+    "waits for all": ("test_minority_down", {QUORUM: "len(replies) == len(self.servers)"}),
+    "never retries": ("test_minority_down", {RETRY: "pass"}),
+    "counts a reply twice": ("test_partition", {"replies[message.origin]": "replies[len(replies)]"}),
+    "accepts a stale reply": (
+        "test_late_replies",
+        {'if "key" in body:': 'if "key" not in body and body["id"] not in self.phases:\n'
+         '            body["id"] = next(reversed(self.phases), 0)\n        if "key" in body:'},
+    ),
+    "timestamps tie": ("test_simultaneous_writes", {"+ 1, self.draw_id()]": "+ 1, 0]"}),
+    "timestamps tie on one server": ("test_simultaneous_writes", {"+ 1, self.draw_id()]": "+ 1, int(self.app.name[1])]"}),
+    "timestamps from the clock": ("test_one_client", {"[newest[0][0] + 1,": "[self.app.time(),"}),
+    "forgets in a crash": (
+        "test_power_failure",
+        {DISK_WRITE: "reply()", DISK_READ: "self.newest.get(key, [[0, 0], None])"},
+    ),
+    "acknowledges before saving": (
+        "test_power_failure",
+        {DISK_WRITE: "self.disk.write(key, self.newest[key], int); reply()", DISK_READ: f"self.newest.get(key) or {DISK_READ}"},
+    ),
+    "serves unsaved values": ("test_power_failure", {DISK_READ: f"self.newest.get(key) or {DISK_READ}"}),
+    "a retry takes a new timestamp": (
+        "test_slow_write",
+        {"self.ask(key, [stamp, value], lambda _: done())": "self.ask(key, [stamp, value], lambda _: done())\n"
+         "            phase = next(reversed(self.phases))\n"
+         "            self.app.call_later(1, lambda: self.phases.pop(phase, None) and self.put(key, value, done))"},
+    ),
+}  # fmt: skip
+
+
+def make_wrong_store(name: str) -> str:
+    source = SOLUTION
+    for old, new in WRONG_STORES[name][1].items():
+        assert source.count(old) == 1
+        source = source.replace(old, new)
+    return source
+
+
+@pytest.mark.parametrize("runs", [1, pytest.param(10, marks=pytest.mark.extended)])
+@pytest.mark.parametrize("name", CORRECT_STORES)
+def test_a_correct_store_gets_full_points(tmp_path: Path, name: str, runs: int) -> None:
+    assert grade(tmp_path, "store", CORRECT_STORES[name], runs) == (100, {})
+
+
+def test_the_starter_gets_no_points(tmp_path: Path) -> None:
+    score, feedback = grade(tmp_path, "store", (LAB / "store/handout/store.py").read_text(encoding="utf-8"))
+    assert score == 0
+    assert all("NotImplementedError: implement Store.put" in text for text in feedback.values())
+
+
+@pytest.mark.parametrize("name", WRONG_STORES)
+def test_a_store_with_a_typical_mistake_fails(create_network: StartNetwork, tmp_path: Path, name: str) -> None:
+    """Runs one test with the grader's seeds, in this process because grading takes much longer."""
+    (tmp_path / "store.py").write_text(make_wrong_store(name), encoding="utf-8")
+    lab = runpy.run_path(shutil.copy(str(LAB / "store/handout/test_store.py"), str(tmp_path)))
+
+    def run(seed: int) -> None:
+        def start_cluster(size: int) -> Any:
+            network = stack.enter_context(create_network("complete", nodes=size, seed=seed))
+            return lab["Cluster"](network, stack.enter_context(EventLoop(network, clock_skew=10)))
+
+        with ExitStack() as stack:
+            lab[WRONG_STORES[name][0]](start_cluster)
+
+    with pytest.raises((AssertionError, pytest.fail.Exception), match="^(not linearizable|no progress)\n"):
+        for seed in range(1000, 1010):
+            run(seed)
+
+
+LOCK = """
+class Lock:
+    def __init__(self, app, servers):
+        self.app, self.holder = app, None
+        app.on_message(self.receive)
+
+    def acquire(self, done): self.ask("acquire", done)
+    def release(self, done): self.ask("release", done)
+
+    def ask(self, name, done):
+        self.done = done
+        self.app.node.send(name, destination="n1", best_effort=True)
+
+    def receive(self, message):
+        if message.text in ("True", "False"):
+            return self.done(message.text == "True")
+        old, new = (None, message.origin) if message.text == "acquire" else (message.origin, None)
+        self.app.node.send(str(self.holder == old), destination=message.origin, best_effort=True)
+        self.holder = new if self.holder == old else self.holder
+"""
+
+
+@pytest.mark.parametrize(("server", "score"), [('"n1"', 100), ("self.app.name", 0)])
+def test_the_guide_grades_a_lock_service(tmp_path: Path, server: str, score: int) -> None:
+    guide = (LAB.parents[1] / "docs/guides/build-a-lab.md").read_text(encoding="utf-8")
+    (tmp_path / "test_lock.py").write_text(re.findall(r"```python\n(.*?)```", guide, re.S)[0], encoding="utf-8")
+    (tmp_path / "lock.py").write_text(LOCK.replace('"n1"', server), encoding="utf-8")
+    command, environment = [LAB / "run_autograder", *[tmp_path] * 3], shell_environment(PEERSTER_TEST_RUNS="2")
+    assert subprocess.check_output(command, env=environment, text=True) == f"{score} of 100 points\n"
