@@ -59,7 +59,7 @@ WRONG_STORES = {
         "test_slow_write",
         {"self.ask(key, [stamp, value], lambda _: done())": "self.ask(key, [stamp, value], lambda _: done())\n"
          "            phase = next(reversed(self.phases))\n"
-         "            self.app.call_later(1, lambda: self.phases.pop(phase, None) and self.put(key, value, done))"},
+         "            self.app.call_later(0.2, lambda: self.phases.pop(phase, None) and self.put(key, value, done))"},
     ),
 }  # fmt: skip
 

@@ -83,12 +83,12 @@ def test_slow_write(start_cluster):
     cluster.finish()
 
     # n1 receives no acknowledgments. If it retries, its value must not come back after another write has replaced it.
-    value, writes = cluster.new_value(), []
+    value, writes, is_deaf = cluster.new_value(), [], True
 
     def is_acknowledgment(receiver, message):
         if mentions(message, value):
             writes.append(message)
-        return writes and receiver == "n1" != message.origin
+        return is_deaf and writes and receiver == "n1" != message.origin
 
     with cluster.loop.hold(is_acknowledgment):
         cluster.begin("n1", "put", "x", value)
@@ -97,6 +97,8 @@ def test_slow_write(start_cluster):
         cluster.run(0.15)
         cluster.begin("n2", "put", "x", cluster.new_value())
         cluster.run(3)
+        is_deaf = False  # The replies to a retry overtake the held replies.
+        cluster.run(2)
     cluster.finish()
     cluster.read_everywhere()
 
