@@ -12,7 +12,7 @@ import inspect
 import itertools
 import threading
 import time
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass
@@ -616,7 +616,8 @@ class EventLoop:
             if not _is_notice(event):
                 held.holds = [each for each in list(self._holds) if resolve(each._predicate(app.name, message))]
         if app._held.try_add(held):
-            self._trace_hold(app, "holds", held)
+            if message:
+                self._trace_hold(app, f"holds a message from {message.origin}: {message.text[:100]}")
         elif app._released:
             self._schedule_released(app, held)
         else:
@@ -632,8 +633,10 @@ class EventLoop:
     def _end_hold(self, hold: Hold) -> None:
         self._holds.remove(hold)
         for app in self._apps.values():
-            for held in app._held.take_released():
-                self._trace_hold(app, "releases", held)
+            released = app._held.take_released()
+            for origin, count in Counter(each.message.origin for each in released if each.message).items():
+                self._trace_hold(app, f"releases {count} {'message' if count == 1 else 'messages'} from {origin}")
+            for held in released:
                 self._schedule_released(app, held)
 
     def _schedule_released(self, app: Application, held: HeldEvent) -> None:
@@ -642,11 +645,11 @@ class EventLoop:
             app._released.append(call)
             app.call_later(0, lambda: app._released.popleft()())._request.handler = description
 
-    def _trace_hold(self, app: Application, action: str, held: HeldEvent) -> None:
+    def _trace_hold(self, app: Application, action: str) -> None:
         """Adds a log line, because the trace records a delivery as soon as the node has the message."""
-        if self._methods and held.message:
-            text = f"the test {action} a message from {held.message.origin}: {held.message.text[:100]}"
-            self._add_output(pb.HandlerOutput(task_id=app._task_id, log=pb.LogLine(level="INFO", text=text)))
+        if self._methods:
+            line = pb.LogLine(level="INFO", text=f"the test {action}")
+            self._add_output(pb.HandlerOutput(task_id=app._task_id, log=line))
 
     def _start_instance(self, task_id: int, started: pb.ApplicationStarted) -> None:
         factory, instances = self._factories[started.factory_id]
