@@ -317,7 +317,9 @@ def _trim_traceback(error: BaseException) -> None:
     packages = {Path(peerster.__file__).parent, Path(__file__).parent}
     entry = error.__traceback__ if isinstance(error, (peerster.PeersterError, AssertionError)) else None
     while entry is not None and (callee := entry.tb_next) is not None:
-        if packages.isdisjoint(Path(callee.tb_frame.f_code.co_filename).parents):
+        code = callee.tb_frame.f_code
+        # The frames of the plugin's hook wrappers precede the frames of the test.
+        if code.co_name.startswith("pytest_") or packages.isdisjoint(Path(code.co_filename).parents):
             entry = callee
         elif isinstance(error, peerster.PeersterError):
             entry.tb_next = None

@@ -48,6 +48,7 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(wrapper=True, trylast=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
     """Limits one phase of a run. Between the phases, an exception would abort the whole session."""
+    __tracebackhide__ = True
     points = read_points(item)
     if points is None or not hasattr(signal, "SIGPROF") or threading.current_thread() is not threading.main_thread():
         return (yield)
