@@ -4,6 +4,7 @@ import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import { HealthDefinition } from '../gen/grpc/health/v1/health.js';
 import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
+import { decodePercentEncoding } from '../text/percent-encoding.js';
 import { createHealthService } from './health-service.js';
 import { bindService, listMethodInfos, type RequestBytes, type RpcMethod, type ServiceHandlers } from './rpc-method.js';
 import { closedError } from './status.js';
@@ -53,6 +54,12 @@ export function createRoutedMethods(
 export const NODE_METADATA_KEY = 'peerster-node';
 /** Metadata key that names the network of a call. It is optional if the server has only one network. */
 export const NETWORK_METADATA_KEY = 'peerster-network';
+
+/** Returns the decoded name of the node to which a call is addressed, or undefined if the call names no node. */
+export function readNodeName({ metadata }: CallContext): string | undefined {
+  const encoded = metadata.get(NODE_METADATA_KEY);
+  return encoded && decodePercentEncoding(encoded);
+}
 
 /** A route to a node in this process. */
 export class LocalNodeRoute implements NodeRoute {

@@ -7,7 +7,7 @@ import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
 import { hasDrained } from '../node/control/drain-report.js';
 import type { NodeControl } from '../node/control/node-control.js';
 import { listMethodPaths } from './access/method-scopes.js';
-import { createNodeMethods, NODE_METADATA_KEY } from './node-route.js';
+import { createNodeMethods, readNodeName } from './node-route.js';
 import { createNodeService } from './node-service.js';
 import type { InstrumentationOptions, RpcMethod } from './rpc-method.js';
 import type { BindOptions } from './server/bind.js';
@@ -17,8 +17,6 @@ import { ServiceContext } from './service-context.js';
 import { nodeStoppedError } from './status.js';
 
 export type { GrpcServer } from './server/listen.js';
-
-import { decodePercentEncoding } from '../text/percent-encoding.js';
 
 export interface ServeNodeOptions extends BindOptions, InstrumentationOptions {
   /** Program version that GetNode reports. */
@@ -52,15 +50,12 @@ export function serveNode(control: NodeControl, options: ServeNodeOptions): Prom
  * file methods if `filesDisabledReason` is set.
  */
 function guardMethod(name: string, method: RpcMethod, filesDisabledReason?: string): RpcMethod {
-  const check = ({ metadata }: CallContext): void => {
+  const check = (context: CallContext): void => {
     if (filesDisabledReason !== undefined && /(Share|Search|Download)File/.test(method.path))
       throw new PeersterError('UNSUPPORTED', filesDisabledReason);
-    const requested = metadata.get(NODE_METADATA_KEY);
-    if (requested === undefined || requested === name || decodePercentEncoding(requested) === name) return;
-    throw new PeersterError(
-      'UNKNOWN_NODE',
-      `unknown node "${decodePercentEncoding(requested)}"; this server runs only node "${name}"`,
-    );
+    const requested = readNodeName(context) ?? name;
+    if (requested !== name)
+      throw new PeersterError('UNKNOWN_NODE', `unknown node "${requested}"; this server runs only node "${name}"`);
   };
   const call: RpcMethod['call'] = (requests, context) => {
     check(context);

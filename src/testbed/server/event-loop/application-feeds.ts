@@ -6,9 +6,9 @@
 import { setTimeout } from 'node:timers/promises';
 import { type CallContext, Metadata, Status } from 'nice-grpc-common';
 import { createNotices } from '../../../../clients/typescript/src/deduplicator.js';
+import type { CallRoute } from '../../../api/intercept.js';
 import { toMessage } from '../../../api/messages/log-messages.js';
 import { describeMembers, toChange } from '../../../api/methods/members.js';
-import type { NodeRoute } from '../../../api/node-route.js';
 import { createServiceClient } from '../../../api/rpc-method.js';
 import { ServiceContext } from '../../../api/service-context.js';
 import { GRPC_STATUS_CODES } from '../../../api/status-codes.js';
@@ -152,8 +152,7 @@ const OPEN_TIMEOUT_MS = 5_000;
 const CONNECTION_LOST: ReadonlySet<unknown> = new Set([Status.UNAVAILABLE, Status.CANCELLED, Status.INTERNAL]);
 
 interface StreamFeedOptions {
-  /** Returns the route to the node. Throws CLOSED if the node is unavailable. */
-  readonly findRoute: () => NodeRoute;
+  readonly route: CallRoute;
   /** Called when the state changes or an event arrives. */
   readonly onChange: () => void;
   /** Whether the previous feed was lost. The node may then be closing, and still accept a watch for a moment. */
@@ -219,9 +218,8 @@ export class StreamFeed implements ApplicationFeed {
     const attempt = new AbortController();
     const signal = AbortSignal.any([attempt.signal, this.closeController.signal]);
     if (signal.aborted) return;
-    const route = this.options.findRoute();
     const client = createServiceClient(NodeServiceDefinition, (path, requests) =>
-      route.call(path, requests, createInternalCall(signal)),
+      this.options.route.call(path, requests, createInternalCall(signal)),
     ) as NodeServiceClient;
     try {
       await new Promise<void>((resolve, reject) => {

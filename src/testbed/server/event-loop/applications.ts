@@ -110,7 +110,7 @@ export class Applications {
       this.hasChanged = true;
       this.onFeedChange();
     };
-    return new StreamFeed({ findRoute: () => nodeRoutes.to(node), onChange, isRetry });
+    return new StreamFeed({ route: nodeRoutes.to(node), onChange, isRetry });
   }
 
   private startTask(slot: Slot, feed: ApplicationFeed): LoopTask {

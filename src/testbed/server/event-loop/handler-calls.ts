@@ -13,7 +13,13 @@ import { emitWarning, STATUS_DETAILS_KEY, toServerError } from '../../../api/sta
 import { createContent } from '../../../core/protocol/content.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { NodeServiceDefinition, SendMessageRequest } from '../../../gen/peerster/v1/node.js';
-import type { BestEffortSend, CallError, CallResult, HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
+import type {
+  BestEffortSend,
+  CallError,
+  CallResult,
+  HandlerCall,
+  NetworkServiceDefinition,
+} from '../../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import { decodePercentEncoding } from '../../../text/percent-encoding.js';
 import type { NodeState } from '../../scenario/scenario-node.js';
@@ -22,12 +28,16 @@ import { describeError } from '../failure-report/traced-sends.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import type { LoopTask } from './scheduler.js';
 
+type NameOf<Methods> = Methods[keyof Methods] extends { name: infer Name } ? Name : never;
+type MethodName = NameOf<typeof NodeServiceDefinition.methods> | NameOf<typeof NetworkServiceDefinition.methods>;
+const methodNames = (...names: MethodName[]): ReadonlySet<string> => new Set(names);
+
 /** The NetworkService methods that wait for network time. */
-const WAITING_NETWORK_METHODS = new Set(['Advance', 'RunUntil', 'AwaitConverged']);
+const WAITING_NETWORK_METHODS = methodNames('Advance', 'RunUntil', 'AwaitConverged');
 /** The streaming methods that end by themselves, and wait for network time until then. */
-const FINITE_STREAMS = new Set(['DownloadFile', 'SearchFiles']);
+const FINITE_STREAMS = methodNames('DownloadFile', 'SearchFiles');
 /** The methods that must take effect before the next handler runs, even in real time. */
-const STOPPING_METHODS = new Set(['CrashNodes', 'PauseNodes']);
+const STOPPING_METHODS = methodNames('CrashNodes', 'PauseNodes');
 /** Maximum network time between a node's first refusal of a call and the report that the node has stopped. */
 const STOP_REPORT_TIMEOUT_MS = 1_000;
 

@@ -7,7 +7,6 @@
 import { methodName } from '../../../api/rpc-method.js';
 import { SendMessageRequest } from '../../../gen/peerster/v1/node.js';
 import type { HandlerCall } from '../../../gen/peerster/v1alpha/network.js';
-import { tryDecode } from '../convergence/explain.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import type { EventPayload } from './application-feeds.js';
 import type { LoopTask } from './scheduler.js';
@@ -56,8 +55,7 @@ export class ReplyDetector {
   onCall(task: LoopTask, { method, request }: HandlerCall): void {
     if (!this.current.has(task)) return;
     if (methodName(method) === 'BatchSendMessages') this.onSend(task, ALL_NODES);
-    else if (methodName(method) === 'SendMessage')
-      this.onSend(task, tryDecode(SendMessageRequest, request)?.destination ?? ALL_NODES);
+    else if (methodName(method) === 'SendMessage') this.onSend(task, readDestination(request));
   }
 
   /** Reports the replies of the handlers that have returned. */
@@ -69,5 +67,13 @@ export class ReplyDetector {
       this.replied.delete(handler);
       if (!task.isStopped) this.hosted.randomFaults.onReply(task.node as number);
     }
+  }
+}
+
+function readDestination(request: Uint8Array): string {
+  try {
+    return SendMessageRequest.decode(request).destination;
+  } catch {
+    return ALL_NODES; // The call itself reports the malformed request.
   }
 }

@@ -1,20 +1,17 @@
-// The handler of RunEventLoop, and the support that event loops need from all other calls to their network.
+// The handler of RunEventLoop.
 
 import type { CallContext } from 'nice-grpc-common';
 import type { RpcMethod } from '../../../api/rpc-method.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import * as api from '../../../gen/peerster/v1alpha/network.js';
+import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import { Waiter } from '../../../node/control/change-notifier.js';
-import type { HostedNetwork } from '../hosted-network.js';
 import { withinBudget } from '../memory/admission.js';
 import type { NetworkRegistry } from '../network-registry.js';
-import { canWait } from './handler-calls.js';
-import { describeState, LoopSession } from './loop-session.js';
+import { LoopSession } from './loop-session.js';
 
 const MAX_LOOPS_PER_NETWORK = 64;
 /** Maximum number of requests that a client may send before it has received the responses to earlier requests. */
 const MAX_QUEUED_REQUESTS = 16;
-const STATE_TRAILER_KEY = 'peerster-network-state-bin';
 
 /**
  * Runs an event loop until the client ends the stream. Throws INVALID_REQUEST, UNKNOWN_NETWORK or CLOSED.
@@ -92,32 +89,4 @@ class RequestReader {
       this.waiter.wake();
     }
   }
-}
-
-/**
- * Wraps a method for callers outside an event loop. Their waits advance virtual time even while handlers are suspended,
- * and a trailer tells the client's loops how the call has changed the network.
- *
- * @param findNetwork Returns the network that a call addresses, or undefined if there is none.
- */
-export function withLoopSupport(
-  method: RpcMethod,
-  findNetwork: (request: Uint8Array, call: CallContext) => HostedNetwork | undefined,
-): RpcMethod {
-  const isWait = canWait(method);
-  if (!isWait && (method.requestStream || method.responseStream)) return method;
-  return {
-    ...method,
-    async *call(request, context) {
-      const hosted = findNetwork(request as Uint8Array, context);
-      const release = isWait ? hosted?.engine.time.drive?.() : undefined;
-      try {
-        yield* method.call(request, context);
-      } finally {
-        release?.();
-        if (hosted !== undefined && hosted.eventLoopCount > 0)
-          context.trailer.set(STATE_TRAILER_KEY, api.NetworkState.encode(describeState(hosted)).finish());
-      }
-    },
-  };
 }

@@ -1,10 +1,9 @@
 // Admission control for calls to running networks. The functions here refuse requests that would not fit in the memory
 // budget or would block the event loop for seconds, and charge the memory that a call retains to its network.
 
-import type { NodeRoute } from '../../../api/node-route.js';
+import type { CallRoute, Interceptor } from '../../../api/intercept.js';
 import { mapStream, type RpcMethod } from '../../../api/rpc-method.js';
 import { invalidRequest } from '../../../core/protocol/errors.js';
-import { NodeServiceDefinition } from '../../../gen/peerster/v1/node.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import type { TimedCommand } from '../../runner/timeline-executor.js';
 import type { HostedNetwork } from '../hosted-network.js';
@@ -58,8 +57,6 @@ export function checkSelections({ engine, memory }: HostedNetwork, request: obje
     throw invalidRequest(`too many ranges and patterns (${scans}) for ${nodes} nodes; split the request`);
 }
 
-const WATCH_RUMORS = `/${NodeServiceDefinition.fullName}/${NodeServiceDefinition.methods.watchRumors.name}`;
-
 /** Size up to which a request is always decoded, so that a server without free memory still accepts DeleteNetwork. */
 const MAX_UNCHECKED_REQUEST_BYTES = 65_536;
 
@@ -75,17 +72,26 @@ export function withDecodingCheck(method: RpcMethod, { budget }: NetworkRegistry
   };
 }
 
-/** Wraps a route to a node so that each call reserves the memory for its uploads and watches until the call ends. */
-export function budgetedRoute(
-  hosted: HostedNetwork,
-  route: Pick<NodeRoute, 'call'>,
-  isForAllNodes: boolean,
-): Pick<NodeRoute, 'call'> {
+/** Reserves the memory for a watch of all nodes until the watch ends. */
+export function reserveWatchOfAll({ engine, memory }: HostedNetwork): Interceptor {
+  return {
+    async *watchRumors(request, call, next) {
+      const release = memory.reserve([estimateWatchOfAll(engine.names.length)]);
+      try {
+        yield* next(request, call);
+      } finally {
+        release();
+      }
+    },
+  };
+}
+
+/** Wraps a route so that each call runs `withinBudget`, and reserves the memory for its upload until the call ends. */
+export function budgetedRoute(hosted: HostedNetwork, route: CallRoute): CallRoute {
   const { engine, memory } = hosted;
   return {
     async *call(path, requests, context) {
-      const isWatchOfAll = path === WATCH_RUMORS && isForAllNodes;
-      let release = isWatchOfAll ? memory.reserve([estimateWatchOfAll(engine.names.length)]) : undefined;
+      let release: (() => void) | undefined;
       let uploadedBytes = 0;
       const reserveUpload = (part: Uint8Array): Uint8Array => {
         release?.();
@@ -95,11 +101,11 @@ export function budgetedRoute(
       // Only emulated nodes store files in memory.
       const isUpload = !(requests instanceof Uint8Array) && engine.kind === 'emulated';
       try {
-        yield* streamWithinBudget(hosted, () =>
-          route.call(path, isUpload ? mapStream(requests, reserveUpload) : requests, context),
-        );
+        yield* route.call(path, isUpload ? mapStream(requests, reserveUpload) : requests, context);
       } finally {
         release?.();
+        memory.measure();
+        memory.stopped.throwIfAborted();
       }
     },
   };

@@ -11,11 +11,11 @@ import { createNotices, Deduplicator } from '../../../../clients/typescript/src/
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { WATCH_READY_TRAILER_KEY } from '../../../../clients/typescript/src/watch-metadata.js';
 import { BestEffortCounter, readWatchPosition } from '../../../api/best-effort-counter.js';
+import type { InterceptedRoute } from '../../../api/intercept.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../../api/messages/event-messages.js';
 import { toEntryFilter } from '../../../api/messages/log-messages.js';
-import type { NodeRoute } from '../../../api/node-route.js';
-import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers } from '../../../api/rpc-method.js';
+import { bindService, type RpcMethod, type ServiceHandlers } from '../../../api/rpc-method.js';
 import { GRPC_STATUS_CODES } from '../../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import * as api from '../../../gen/peerster/v1/node.js';
@@ -47,7 +47,7 @@ const STREAMS_PER_STEP = 64;
 interface WatchedNetwork {
   readonly engine: Engine;
   readonly streamedPositions: StreamedPositions;
-  readonly nodeRoutes: { to(node: number): NodeRoute; endOfLog(node: number): string | undefined };
+  readonly nodeRoutes: { to(node: number): InterceptedRoute; endOfLog(node: number): string | undefined };
   /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
   /** Throws CLOSED if the network is closing. */
@@ -332,10 +332,8 @@ class AllNodesWatch {
     const name = engine.names[node] as string;
     const token = this.tokens.get(name) ?? '';
     const start = { resumeToken: token, fromBeginning: token === '' && this.isFromBeginning };
-    const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
-      nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
-    const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
-    for await (const response of client.watchRumors({ ...this.request, ...start, ignoreFullDisk: true })) {
+    const request = { ...this.request, ...start, ignoreFullDisk: true };
+    for await (const response of nodeRoutes.to(node).invoke('watchRumors', request, { ...this.call, signal })) {
       const hasJoinedLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
       // Return so that the stream is reopened.

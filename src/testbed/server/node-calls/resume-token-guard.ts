@@ -8,21 +8,10 @@
 // Emulated networks with the same seed have the same log incarnations, because their resume tokens are deterministic.
 // Such networks accept each other's tokens if the log has the same entry before the token's position.
 
-import type { CallContext } from 'nice-grpc-common';
+import type { Interceptor } from '../../../api/intercept.js';
 import { decodeIncarnationHash } from '../../../api/messages/resume-token.js';
-import type { NodeRoute } from '../../../api/node-route.js';
+import { mapStream } from '../../../api/rpc-method.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { NodeServiceDefinition, WatchRumorsRequest, WatchRumorsResponse } from '../../../gen/peerster/v1/node.js';
-
-const { fullName, methods } = NodeServiceDefinition;
-const WATCH_RUMORS = `/${fullName}/${methods.watchRumors.name}`;
-
-/** The response types of the methods that return a resume token for a node's log, by path. */
-const RESPONSE_TYPES = new Map(
-  [methods.getNode, methods.sendMessage, methods.batchSendMessages, methods.listMessages, methods.watchRumors].map(
-    ({ name, responseType }) => [`/${fullName}/${name}`, responseType],
-  ),
-);
 
 /** Creates the error for a resume token that another network has returned. */
 export function foreignTokenError(): PeersterError {
@@ -38,49 +27,39 @@ export class ResumeTokenGuard {
   private readonly knownLogs = new Set<number>();
 
   /** Records that this network has returned a token. */
-  allow(token: string): void {
-    this.knownLogs.add(decodeIncarnationHash(token));
+  allow(token: string | undefined): void {
+    if (token) this.knownLogs.add(decodeIncarnationHash(token));
   }
 
-  /** Returns a route on which a watch with a token from another network throws RESUME_TOKEN_EXPIRED. */
-  wrap(route: NodeRoute): NodeRoute {
-    return {
-      call: (path, requests, context) =>
-        RESPONSE_TYPES.has(path)
-          ? this.call(route, path, requests as Uint8Array, context)
-          : route.call(path, requests, context),
-      close: () => route.close(),
-    };
-  }
+  private readonly allowFrom = <Response extends { resumeToken: string }>(response: Response): Response => {
+    this.allow(response.resumeToken);
+    return response;
+  };
 
-  private async *call(
-    route: NodeRoute,
-    path: string,
-    request: Uint8Array,
-    context: CallContext,
-  ): AsyncGenerator<Uint8Array> {
-    let isFirst = true;
-    for await (const response of route.call(path, request, context)) {
-      // All responses of a stream refer to the same log, so only the first response is decoded.
-      if (isFirst) this.inspect(path, request, response);
-      isFirst = false;
-      yield response;
-    }
-  }
+  /** Records the tokens that a node returns. A watch with a token from another network throws RESUME_TOKEN_EXPIRED. */
+  readonly interceptor: Interceptor = {
+    getNode: async (request, call, next) => {
+      const response = await next(request, call);
+      this.allow(response.node?.resumeToken);
+      return response;
+    },
+    sendMessage: (request, call, next) => next(request, call).then(this.allowFrom),
+    batchSendMessages: (request, call, next) => next(request, call).then(this.allowFrom),
+    listMessages: (request, call, next) => next(request, call).then(this.allowFrom),
+    watchRumors: (request, call, next) =>
+      mapStream(next(request, call), (response) => {
+        // All responses of a stream refer to the same log as its first response.
+        const { event, resumeToken } = response;
+        if (event?.$case !== 'subscribed') return response;
+        this.allow(resumeToken);
+        if (event.value.logReset) this.checkReset(request.resumeToken, resumeToken);
+        return response;
+      }),
+  };
 
-  private inspect(path: string, request: Uint8Array, response: Uint8Array): void {
-    const message = RESPONSE_TYPES.get(path)?.decode(response);
-    const token = message !== undefined && 'resumeToken' in message ? message.resumeToken : message?.node?.resumeToken;
-    if (!token) return;
-    this.allow(token);
-    if (path !== WATCH_RUMORS || !isLogReset(response)) return;
-    const requestedLog = decodeIncarnationHash(WatchRumorsRequest.decode(request).resumeToken);
+  private checkReset(requestedToken: string, currentToken: string): void {
+    const log = decodeIncarnationHash(requestedToken);
     // A reset within the same incarnation means that an emulated network with the same seed returned the token.
-    if (requestedLog === decodeIncarnationHash(token) || !this.knownLogs.has(requestedLog)) throw foreignTokenError();
+    if (log === decodeIncarnationHash(currentToken) || !this.knownLogs.has(log)) throw foreignTokenError();
   }
-}
-
-function isLogReset(response: Uint8Array): boolean {
-  const { event } = WatchRumorsResponse.decode(response);
-  return event?.$case === 'subscribed' && event.value.logReset;
 }

@@ -1,4 +1,7 @@
-// Delays the responses of a call until the call has stopped advancing virtual time.
+// Coordinates virtual time with the calls that do not come from the handlers of an event loop.
+//
+// Such a call advances virtual time even while handlers are suspended, and a trailer reports to the client's loops how
+// the call has changed the network. The responses are delayed until the call has stopped advancing the time.
 //
 // Without a speed, virtual time runs as fast as possible while any call waits. Suppose that DownloadFile sent `started`
 // at once and kept waiting. The client's next call would then take effect at whatever time the clock had reached when
@@ -8,24 +11,32 @@
 import type { CallContext } from 'nice-grpc-common';
 import type { RpcMethod } from '../../../api/rpc-method.js';
 import { bytesEqual } from '../../../core/hashing/hash.js';
-import { canWait } from '../event-loop/handler-calls.js';
+import { NetworkState } from '../../../gen/peerster/v1alpha/network.js';
 import type { HostedNetwork } from '../hosted-network.js';
+import { canWait } from './handler-calls.js';
+import { describeState } from './loop-session.js';
+
+const STATE_TRAILER_KEY = 'peerster-network-state-bin';
 
 /**
- * Wraps a method that can wait so that, in virtual time without a speed, it runs to its end before it responds. If the
- * method fails, its error follows the responses that it has produced. Consecutive equal responses are sent once.
+ * Wraps a method for callers outside an event loop. In virtual time without a speed, a method that can wait runs to its
+ * end before it responds. If the method fails, its error follows the responses that it has produced. Consecutive equal
+ * responses are sent once.
  *
  * @param findNetwork Returns the network that a call addresses, or undefined if there is none.
  */
-export function withHeldResponses(
+export function forOutsideCallers(
   method: RpcMethod,
   findNetwork: (request: Uint8Array, call: CallContext) => HostedNetwork | undefined,
 ): RpcMethod {
-  if (!canWait(method)) return method;
+  const isWait = canWait(method);
+  if (!isWait && (method.requestStream || method.responseStream)) return method;
   return {
     ...method,
     async *call(request, context) {
-      const time = findNetwork(request as Uint8Array, context)?.engine.time;
+      const hosted = findNetwork(request as Uint8Array, context);
+      const time = isWait ? hosted?.engine.time : undefined;
+      const release = time?.drive?.();
       const held: Uint8Array[] = [];
       try {
         for await (const response of method.call(request, context)) {
@@ -35,6 +46,9 @@ export function withHeldResponses(
           if (time?.speed !== 0) yield* held.splice(0);
         }
       } finally {
+        release?.();
+        if (hosted !== undefined && hosted.eventLoopCount > 0)
+          context.trailer.set(STATE_TRAILER_KEY, NetworkState.encode(describeState(hosted)).finish());
         yield* held;
       }
     },

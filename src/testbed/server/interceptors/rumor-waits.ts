@@ -8,69 +8,52 @@ import { type CallContext, ClientError, ServerError } from 'nice-grpc-common';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { fromGrpcError } from '../../../../clients/typescript/src/errors.js';
 import { scheduleBeforeDeadline } from '../../../api/call-context.js';
+import { hasReason } from '../../../api/error-reason.js';
+import type { Interceptor, Next } from '../../../api/intercept.js';
 import { toWaitOptions } from '../../../api/methods/messages.js';
-import type { NodeRoute } from '../../../api/node-route.js';
 import { nodeStoppedError } from '../../../api/status.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import {
-  AwaitRumorsRequest,
-  GetVersionVectorResponse,
-  type VersionVectorEntry,
-} from '../../../gen/peerster/v1/node.js';
+import type { AwaitRumorsRequest, AwaitRumorsResponse, VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import { originOf, splitOrigin } from '../../../text/origin.js';
 import { highestStoredId } from '../../checker/missing-rumors.js';
 import { describeConflicts } from '../../checker/reused-ids.js';
 import { isRunning } from '../../engines/convergence.js';
 import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
+import { describeUnavailableRumor, wait, waitForPublications } from '../convergence/run-until.js';
 import type { HostedNetwork } from '../hosted-network.js';
-import { hasReason, tryDecode } from './explain.js';
-import { describeUnavailableRumor, wait, waitForPublications } from './run-until.js';
 
-type Route = Pick<NodeRoute, 'call'>;
-type Forward = (request: AwaitRumorsRequest, signal: AbortSignal) => AsyncIterable<Uint8Array>;
-
-/** Wraps the route to a node so that a message from an earlier epoch of its publisher does not satisfy AwaitRumors. */
-export function withRumorWaits(hosted: HostedNetwork, node: number, route: Route): Route {
+/** Keeps a message from an earlier epoch of its publisher from satisfying AwaitRumors. */
+export function resolveEpochs(hosted: HostedNetwork, node: number): Interceptor {
   return {
-    call(path, bytes, call) {
-      if (path.endsWith('/GetVersionVector')) return disambiguate(hosted, route.call(path, bytes, call), call);
-      const request = path.endsWith('/AwaitRumors') ? tryDecode(AwaitRumorsRequest, bytes as Uint8Array) : undefined;
-      if (request === undefined) return route.call(path, bytes, call);
-      return awaitRumors(hosted, node, request, call, (resolved, signal) =>
-        route.call(path, AwaitRumorsRequest.encode(resolved).finish(), { ...call, signal }),
-      );
+    awaitRumors: (request, call, next) => awaitRumors(hosted, node, request, call, next),
+    // Rewrite the vector so that a client can use it in a wait.
+    async getVersionVector(request, call, next) {
+      const { versionVector } = await next(request, call);
+      const names = versionVector.flatMap(({ origin, epoch }) => (epoch ? { origin } : []));
+      if (!hosted.engine.time.isVirtual) await waitForPublications(hosted, names, call.signal);
+      return { versionVector: hosted.latestOrigins.disambiguate(versionVector) };
     },
   };
 }
 
-/** Rewrites the response of GetVersionVector so that a client can use the vector in a wait. */
-async function* disambiguate(hosted: HostedNetwork, responses: AsyncIterable<Uint8Array>, { signal }: CallContext) {
-  for await (const bytes of responses) {
-    const { versionVector } = GetVersionVectorResponse.decode(bytes);
-    const names = versionVector.flatMap(({ origin, epoch }) => (epoch ? { origin } : []));
-    if (!hosted.engine.time.isVirtual) await waitForPublications(hosted, names, signal);
-    yield GetVersionVectorResponse.encode({ versionVector: hosted.latestOrigins.disambiguate(versionVector) }).finish();
-  }
-}
-
-async function* awaitRumors(
+async function awaitRumors(
   hosted: HostedNetwork,
   node: number,
   request: AwaitRumorsRequest,
   call: CallContext,
-  forward: Forward,
+  forward: Next<'awaitRumors'>,
 ) {
   const { time } = hosted.engine;
   const end = time.now + toWaitOptions(request, call).timeout;
   const remainingMs = (): number => Math.max(0, roundToMicroseconds(end - time.now));
   if (!time.isVirtual) await waitForPublications(hosted, request.versionVector, call.signal);
-  let response: Uint8Array | undefined;
+  let response: AwaitRumorsResponse | undefined;
   while (response === undefined) {
     const timeout = request.timeout && toDuration(remainingMs());
     response = await awaitLatestEpochs(hosted, { ...request, timeout }, call, forward);
   }
   await awaitAgreement(hosted, node, request, remainingMs(), call);
-  yield response;
+  return response;
 }
 
 /** Time that an engine on real sockets may need to report the deliveries that a node has confirmed, in milliseconds. */
@@ -112,8 +95,8 @@ async function awaitLatestEpochs(
   hosted: HostedNetwork,
   request: AwaitRumorsRequest,
   call: CallContext,
-  forward: Forward,
-): Promise<Uint8Array | undefined> {
+  forward: Next<'awaitRumors'>,
+): Promise<AwaitRumorsResponse | undefined> {
   const { latestOrigins } = hosted;
   const versionVector = request.versionVector.map((each) =>
     each.epoch ? each : { ...each, ...splitOrigin(latestOrigins.resolve(each)) },
@@ -122,10 +105,10 @@ async function awaitLatestEpochs(
   const stopListening = latestOrigins.onChange((name) => {
     if (request.versionVector.some(({ origin, epoch }) => origin === name && !epoch)) outdated.abort();
   });
-  let response: Uint8Array | undefined;
+  let response: AwaitRumorsResponse | undefined;
   try {
     const signal = AbortSignal.any([call.signal, outdated.signal]);
-    for await (const bytes of forward({ ...request, versionVector }, signal)) response = bytes;
+    response = await forward({ ...request, versionVector }, { ...call, signal });
   } catch (error) {
     if (!outdated.signal.aborted) throw await explainTimeout(hosted, versionVector, error, call);
   } finally {
