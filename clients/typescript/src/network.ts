@@ -36,6 +36,7 @@ import {
   rejectUnknownOptions,
   requireArray,
   requireInteger,
+  requireName,
   requireNumber,
   toFiniteDuration,
   toTimeout,
@@ -297,7 +298,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   async addNode(name = '', neighbors: readonly NodeOrName[] = [], options: CallOptions = {}): Promise<Node> {
     const request = {
       network: this.name,
-      nodes: [{ name, neighbors: requireArray('neighbors', neighbors).map(nameOf) }],
+      nodes: [{ name: requireName(name), neighbors: requireArray('neighbors', neighbors).map(nameOf) }],
     };
     const { nodes } = await this.rpc.addNodes(request, options);
     this.cacheNodes(nodes);

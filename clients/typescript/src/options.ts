@@ -123,6 +123,12 @@ export function requireArray<Item>(option: string, items: readonly Item[]): Item
   throw new ArgumentTypeError(`${option} must be an array, but got ${JSON.stringify(items)}`);
 }
 
+/** Returns a name. Throws `TypeError` for other values, which the encoder would convert to a string. */
+export function requireName(name: string): string {
+  if (typeof name === 'string') return name;
+  throw new ArgumentTypeError(`a node name must be a string, but got ${JSON.stringify(name)}`);
+}
+
 /** Returns the tags. Throws `TypeError` for an array or a string, whose indexes would become the keys. */
 export function requireTags(tags: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
   if (typeof tags === 'object' && !(Symbol.iterator in tags)) return tags;

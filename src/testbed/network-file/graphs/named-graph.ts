@@ -4,12 +4,12 @@
 // bandwidth attributes and converts their units. Both report ignored input in notes.
 
 import { invalidRequest, type PeersterError } from '../../../core/protocol/errors.js';
-import { validateName } from '../../../core/protocol/node-name.js';
 import { ellipsize, quoteInput } from '../../../text/format.js';
 import { DURATION_UNITS } from '../../../text/units.js';
 import { catchError } from '../../scenario/catch-error.js';
 import type { AddNote } from '../../scenario/checks/problem.js';
 import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
+import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import type { Incremental } from '../../scenario/topology/incremental.js';
 import type { LinkProperties, LinkWithProperties } from '../../scenario/topology/links.js';
 import { lineError, splitWords } from '../text-rows.js';
@@ -65,7 +65,7 @@ export class GraphBuilder {
     if (this.labels.has(id)) throw lineError(line, `duplicate node ID ${quoteInput(id)}; IDs must be unique`);
     const name = LABEL_ATTRIBUTES.find((each) => attributes.get(each)) ?? '';
     const label = attributes.get(name) ?? '';
-    this.labels.set(id, label !== '' && catchError(() => validateName(label)) === undefined ? label : '');
+    this.labels.set(id, label !== '' && catchError(() => validateTestbedNodeName(label)) === undefined ? label : '');
     for (const each of attributes.keys()) if (each !== name) this.unused.node.add(each);
   }
 
