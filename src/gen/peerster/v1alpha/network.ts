@@ -41,7 +41,7 @@ export const protobufFileName = "peerster/v1alpha/network.proto";
  *
  * The server also exposes each node's NodeService and health service on the same port. To select a node, send the
  * metadata `peerster-node: NAME`. If the server has several networks, also send `peerster-network: NETWORK`.
- * Percent-encode names that are not ASCII, for example `Z%C3%BCrich`.
+ * Percent-encode names that contain `%` or are not ASCII, for example `Z%C3%BCrich`.
  *
  * AddPeer and RemovePeer accept a node's name or any address that the API has returned for the node, even before a
  * restart. AddPeer rejects addresses outside the network. All responses identify peers by their gossip addresses. A
