@@ -36,6 +36,7 @@ import { makeTemporaryDirectory, requireExecutableTemporaryDirectory } from '../
 import { readTextFile } from '../../system/read-bounded.js';
 import { sha256Hex } from '../../system/sha256.js';
 import { YamlFileError } from '../../testbed/network-file/yaml-file.js';
+import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
 import { parseClientTemplate } from '../../testbed/scenario/programs/commands.js';
 import { COURSE_2018 } from '../../testbed/scenario/programs/courses/peerster.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../testbed/scenario/programs/courses/years.js';
@@ -317,14 +318,23 @@ function readGrading(
   const text =
     file === undefined ? `profile: ${profile ?? 2018}\nhomework: ${homework ?? 3}` : readText(file, 'yamlFile');
   try {
-    const grading = parseGradingFile(text, file ?? 'the default grading file', (path) =>
-      readText(resolve(directory, path), 'dataFile'),
-    );
-    checkNetworks(grading);
-    const { overlayDirectory } = grading;
-    return overlayDirectory === undefined
-      ? grading
-      : { ...grading, overlay: loadOverlay(resolve(directory, overlayDirectory)) };
+    let overlay: InstructorOverlay | undefined;
+    const load = (path: string): string => readText(resolve(directory, path), 'dataFile');
+    const grading = parseGradingFile(text, file ?? 'the default grading file', load, function* (parsed) {
+      yield* findCommandProblems(parsed);
+      if (parsed.overlayDirectory === undefined) return;
+      const path = resolve(directory, parsed.overlayDirectory);
+      try {
+        overlay = readOverlay(path);
+      } catch (error) {
+        yield {
+          where: parsed,
+          keys: ['overlay'],
+          message: `cannot use ${path} as the overlay: ${(error as Error).message}`,
+        };
+      }
+    });
+    return overlay === undefined ? grading : { ...grading, overlay };
   } catch (error) {
     if (!(error instanceof YamlFileError)) throw error;
     io.err(`${error.message}\n`);
@@ -335,21 +345,22 @@ function readGrading(
   }
 }
 
-function loadOverlay(directory: string): InstructorOverlay {
-  try {
-    return readOverlay(directory);
-  } catch (error) {
-    throw new UsageError(`cannot use ${directory} as the "overlay" of the grading file: ${(error as Error).message}`);
+/** Validates the commands for individual students. */
+function* findCommandProblems(grading: GradingConfig): Generator<ScenarioProblem> {
+  for (const entry of grading.programs) {
+    const commands = getCommandOverrides({ ...grading, programs: [entry] }, entry.student);
+    const check = (changes: CommandOverrides): string | undefined => {
+      try {
+        return void programIn('.', { ...commands, ...changes }, false);
+      } catch (error) {
+        return (error as Error).message;
+      }
+    };
+    // A command is the cause if the error changes without it.
+    const message = check({});
+    const keys = ['node', 'client', 'build'].filter((key) => check({ [key]: undefined }) !== message);
+    if (message !== undefined) yield { where: entry, keys, message };
   }
-}
-
-/** Rejects networks that specify their own programs, because every node must run the submission. */
-function checkNetworks({ networks }: GradingConfig): void {
-  const other = networks.find(({ scenario }) => scenario.programs.length > 0);
-  if (other !== undefined)
-    throw new UsageError(
-      `network ${other.name} must not specify programs, because every node runs the submission; use --build, --node and --client to set the commands`,
-    );
 }
 
 function readText(path: string, limit: InputLimitName): string {

@@ -317,3 +317,12 @@ test('an old bubblewrap gets an error that names its version', requires('linux')
   expect(await command.exited).toBe(2);
   expect(command.stderr).toContain('requires bubblewrap 0.5.0 or later, but 0.4.1 is installed');
 });
+
+test("an invalid command or overlay in a grading file is reported at its key's line", async () => {
+  const root = newDirectory();
+  const text = 'programs:\n  - student: ann\n    node: ./node\n    client: ./send {unknown}\noverlay: missing\n';
+  await writeFiles(root, { 'grading.yaml': text });
+  const command = new TestProcess(process.execPath, [PROGRAM, 'grade', root, '--grading', join(root, 'grading.yaml')]);
+  expect(await command.exited).toBe(2);
+  expect(command.stderr).toMatch(/yaml:4:5: .*\{unknown\}.*yaml:5:1: cannot use .* as the overlay/s);
+});
