@@ -15,6 +15,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { checkDrainReport } from '../../node/control/drain-report.js';
 import { createEventLogger, loggedEventKinds } from '../../node/logging/event-logger.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
+import { logOutages, logReadiness } from '../../node/logging/lifecycle-logger.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../../node/logging/line-formatter.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
 import { Logger } from '../../node/logging/logger.js';
@@ -76,6 +77,8 @@ async function run(options: NodeArguments, io: Io): Promise<void> {
     const runner = new NodeRunner({ ...options, limits }, outputs, stop, onEnd, attachable);
     io.stopSignal(() => runner.skipHandover());
     await runner.run();
+    await logger.flush();
+    if (options.logsLifecycle) logger.announce('node stopped');
   } catch (error) {
     if (options.format !== 'json') throw error;
     logger.log('error', error instanceof Error ? error.message : String(error));
@@ -181,6 +184,7 @@ class NodeRunner {
       failed.throwIfAborted();
       writeEvents(node, options.output, outputs.lineWriter);
       node.onEvent(loggedEventKinds(outputs.logger), createEventLogger(outputs.logger));
+      if (options.logsLifecycle) logOutages(node, outputs.logger);
       if (outputs.printsMessages) {
         // Imported on demand because only a terminal needs it. Restored messages are not printed again.
         const start = node.query(({ log }) => log.next);
@@ -289,12 +293,11 @@ class NodeRunner {
 
   /** Announces that the node is ready, with the startup log line and the output for -v and --ready. */
   private announce(node: UdpNode, { access, port }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
-    const { format, output, verbose, ready, logsStartup, strategy, course, cluster, guiPort, ui } = this.options;
-    const { lineWriter, logWriter, isInteractive } = this.outputs;
+    const { format, output, verbose, ready, logsLifecycle, strategy, course, cluster, guiPort, ui } = this.options;
+    const { lineWriter, logWriter, logger, isInteractive } = this.outputs;
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
     const page = this.web?.url;
-    if (logsStartup) {
-      // Write this line directly. Using the logger would make every node load winston just for one line.
+    if (logsLifecycle) {
       const fields = {
         gossipAddress,
         uiAddress,
@@ -309,7 +312,8 @@ class NodeRunner {
       // People open the UIPort in a browser, and get no response unless it is also the GUIPort.
       const needsHint = guiPort === undefined && format !== 'json' && !course;
       const hint = needsHint ? `; for the web UI, add --gui-port=${ui.port}` : '';
-      logWriter.write(`${formatLogLine({ name, format }, 'info', 'node started', fields)}${hint}\n`);
+      logger.announce('node started', fields, hint);
+      logReadiness(node, logger);
       if (isInteractive && format !== 'json') {
         const send = `${programName(process.argv[1])} send --address ${uiAddress}${formatCredentials(access)} "hello"`;
         logWriter.write(`To publish a message, run: ${send}\n`);

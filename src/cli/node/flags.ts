@@ -186,7 +186,7 @@ const OPTION_GROUPS = {
     new Option('--json', 'print events and logs as JSON, one object per line'),
     new Option(
       '--log-level <level>',
-      'minimum level to log to standard error (default: warn, plus one info line at startup)',
+      'minimum level to log to standard error (default: warn, plus info lines for the start, readiness, the stop, and members that fail or return)',
     ).choices(LOG_LEVELS),
     new Option('--log-format <format>', 'log format (default: json with --json, otherwise pretty)').choices(
       LOG_FORMATS,
@@ -353,8 +353,8 @@ export interface NodeArguments
   /** Format of the events on standard output. */
   readonly output: NodeOutputFormat;
   readonly level: LogLevel;
-  /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
-  readonly logsStartup: boolean;
+  /** Whether to log the start, the stop and failed members. Only an explicit log level of warn or error suppresses them. */
+  readonly logsLifecycle: boolean;
   readonly format: LogFormat;
   /** Address on which to serve Prometheus metrics and health probes, or undefined if they are disabled. */
   readonly metrics: MetricsAddress | undefined;
@@ -431,7 +431,7 @@ export function parseNodeArguments(parser: Parser): NodeArguments {
     ready: flags.ready === true,
     output,
     level: level ?? 'warn',
-    logsStartup: level !== 'warn' && level !== 'error',
+    logsLifecycle: level !== 'warn' && level !== 'error',
     format: flags.logFormat ?? (output === 'json' ? 'json' : 'pretty'),
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '--metrics')),
     allowsAttach: flags.allowAttach === true,

@@ -1,3 +1,4 @@
+import { formatLogLine } from './log-line.js';
 import { LOG_LEVELS, type LogFields, type LoggerOptions, type LogLevel, type LogSink } from './log-options.js';
 
 /** A callback that receives a human-readable diagnostic message and its structured fields. */
@@ -31,6 +32,12 @@ export class Logger {
     if (!this.isEnabled(level)) return;
     this.sink ??= import('./winston-sink.js').then(({ winstonSink }) => winstonSink(this.options));
     void this.sink.then((write) => write(level, message, fields));
+  }
+
+  /** Writes an info line at once, whatever the level is. Most nodes log nothing else, and so never load winston. */
+  announce(message: string, fields: LogFields = {}, suffix = ''): void {
+    this.options.to.write(`${formatLogLine(this.options, 'info', message, fields)}${suffix}\n`);
+    this.options.to.flush();
   }
 
   /** Resolves when all entries logged so far have been passed to the `LineWriter`. */

@@ -23,14 +23,19 @@ const MESSAGES: Readonly<Record<MemberChangeReason, string>> = {
 
 /** Logs member changes at the info level, at a limited rate. */
 export class MemberLogger {
-  private readonly throttle = new LogThrottle(MAX_LINES_PER_INTERVAL, () => performance.now(), INTERVAL_MS);
+  private readonly throttle: LogThrottle;
   /** Number of changes so far. Each change has its own throttle key, because one member can change repeatedly. */
   private changeCount = 0;
   /** Number of changes since the last summary that were not logged, by reason. */
   private readonly omitted = new Map<MemberChangeReason, number>();
   private timer: NodeJS.Timeout | undefined;
 
-  constructor(private readonly report: DiagnosticReporter) {}
+  constructor(
+    private readonly report: DiagnosticReporter,
+    maxLines = MAX_LINES_PER_INTERVAL,
+  ) {
+    this.throttle = new LogThrottle(maxLines, () => performance.now(), INTERVAL_MS);
+  }
 
   log({ name, address }: Pick<Member, 'name' | 'address'>, reason: MemberChangeReason): void {
     if (this.throttle.allows(String(++this.changeCount)))

@@ -118,8 +118,8 @@ describe('the default output', () => {
 
 describe('the startup log line', () => {
   test('the startup log line names the flag that enables the web UI, except in the course mode', async () => {
-    expect((await programs.localNode()).stderr).toMatch(/node started .*; for the web UI, add --gui-port=0\n$/);
-    expect((await programs.localNode('--course')).stderr).toMatch(/node started .*\)\n$/);
+    expect((await programs.localNode()).stderr).toMatch(/node started .*; for the web UI, add --gui-port=0\n/);
+    expect((await programs.localNode('--course')).stderr).toMatch(/node started .*\)\n/);
   });
 
   test.each([[[]], [['-log-level=info']]])(
@@ -127,7 +127,7 @@ describe('the startup log line', () => {
     async (flags) => {
       const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
       const { gossipAddress, uiAddress, webUrl } = node.info;
-      expect(node.stderr.replace(/^\S+Z /, '')).toBe(
+      expect(node.stderr.replace(/^\S+Z (.*\n)(.*node is ready;.*\n)?$/, '$1')).toBe(
         `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} mode=default strategy=tree version=${VERSION})\n`,
       );
       expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
@@ -137,7 +137,7 @@ describe('the startup log line', () => {
   test('the startup log line is a JSON object with -log-format=json', async () => {
     const node = await programs.localNode('-name=alice', '-log-format=json', '--course');
     const { gossipAddress, uiAddress } = node.info;
-    expect(JSON.parse(node.stderr)).toEqual({
+    expect(JSON.parse(node.stderr.split('\n')[0] as string)).toEqual({
       ...COMMON,
       level: 'info',
       node: 'alice',
@@ -158,10 +158,28 @@ describe('the startup log line', () => {
     const node = programs.run(PROGRAM, ['node', ...flags]);
     const { uiAddress } = await node.ready();
     await node.until(({ stderr }) => stderr.endsWith('\n'));
-    const logged = JSON.parse(node.stderr);
+    const logged = JSON.parse(node.stderr.split('\n')[0] as string);
     expect([logged.version, logged.commit]).toEqual([version, commit]);
     const { lines } = await runCommand('status', '--address', uiAddress);
     expect(lines.join('\n')).toContain(`Version:         ${version}\nCommit:          ${commit ?? '-'}\n`);
+  });
+
+  test('the default log reports the readiness, the data directory, a failed and returned member, and the stop', async () => {
+    const data = newDirectory();
+    const alice = await programs.node('-name=alice', '--cluster=red', `--data=${data}`);
+    const startBob = () => programs.node('-name=bob', '--cluster=red', `--join=${alice.info.gossipAddress}`);
+    const bob = await startBob();
+    await bob.until(({ stderr }) => stderr.includes('node is ready; it stores nothing on disk'));
+    await bob.stop('SIGKILL');
+    await alice.until(({ stderr }) => stderr.includes('member failed'));
+    await startBob();
+    await alice.until(({ stderr }) => stderr.includes('member restarted'));
+    expect(await alice.stop()).toBe(0);
+    expect(alice.errorLines.filter((line) => line.includes(' info '))).toEqual(
+      ['node started', `on disk (data=${data})`, 'failed (member=bob', 'restarted (member=bob', 'node stopped'].map(
+        (part) => expect.stringContaining(part),
+      ),
+    );
   });
 
   test.each(['warn', 'error'])('-log-level=%s suppresses the startup log line', async (level) => {

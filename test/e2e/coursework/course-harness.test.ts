@@ -165,10 +165,12 @@ describe("compatibility with the course's test harness", () => {
     expect(await harness.stopAll()).toEqual([0, 0, 0]);
     for (const [i, name] of NAMES.entries()) {
       const lines = harness.output(name).split('\n').slice(0, -1);
-      // The harness redirects standard error to the same file, so the file also has the startup log line.
+      // The harness redirects standard error to the same file, so the file also has the default log lines.
       // A node that outlasts its peers, or stops together with them, also reports its remaining messages at the end.
-      const running = lines.at(-1)?.includes(`warn [${name}] stopped with `) ? lines.slice(0, -1) : lines;
-      expect(running.filter((line) => !LINE.test(line))).toEqual([expect.stringContaining(`[${name}] node started`)]);
+      const running = lines.at(-2)?.includes(`warn [${name}] stopped with `) ? lines.toSpliced(-2, 1) : lines;
+      expect(running.filter((line) => !LINE.test(line))).toEqual(
+        ['started', 'is ready', 'stopped'].map((part) => expect.stringContaining(`[${name}] node ${part}`)),
+      );
       expect(lines.filter((line) => line === `CLIENT MESSAGE Hello from ${name}`)).toHaveLength(1);
       expect(lines).toContain(`PEERS ${neighborsOf(i).join(',')}`);
       for (const neighbor of neighborsOf(i)) expect(harness.output(name)).toContain(`STATUS from ${neighbor}`);

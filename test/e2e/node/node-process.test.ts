@@ -68,7 +68,9 @@ describe('node process', () => {
       await expect(readToEnd()).rejects.toThrow('UNAVAILABLE');
       connection.close();
       expect((await watch.text()).trimEnd().split('\n').at(-1)).toContain('"reason":"CLOSED"');
-      expect(node.errorLines).toEqual([expect.stringContaining('node started')]);
+      expect(node.errorLines).toEqual(
+        ['node started', 'node is ready', 'node stopped'].map((part) => expect.stringContaining(part)),
+      );
       const again = await programs.localNode(`-UIPort=${uiAddress.split(':')[1]}`, `--gossip-addr=${gossipAddress}`);
       expect(again.info).toMatchObject({ uiAddress, gossipAddress });
     },

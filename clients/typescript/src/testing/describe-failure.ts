@@ -21,8 +21,8 @@ const TIMEOUT_MS = 10_000;
  * Matches lines that a node prints even when it is idle. For nodes in a network, the server already filters them out.
  */
 const ROUTINE_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b/;
-/** The log line that every node prints at startup. */
-const STARTUP_LINE = /^\S+ info \[.*\] node started /;
+/** The log lines that every node prints at startup. */
+const STARTUP_LINE = /^\S+ info \[.*\] node (started|is ready;) /;
 
 /**
  * Returns diagnostics for a failed test. The fixtures of `peerster/vitest` call this function automatically.
