@@ -45,8 +45,9 @@ const RESPONSE = 0xa0;
 const FINGERPRINTS = 0xaa;
 const NAME = 0xb2;
 const WANTS_NAME = 0xb8;
+const RECIPIENT_NAME = 0xc2;
 const HISTORY = 0xf2;
-const KNOWN = (1 << 30) | (0b1111_1111 << 16) | 0b110;
+const KNOWN = (1 << 30) | (0b1_1111_1111 << 16) | 0b110;
 
 /** The value of the challenge and response fields that marks a poll and its reply. It is below `MIN_CHALLENGE`. */
 const POLL = 1;
@@ -71,6 +72,7 @@ export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
   let fingerprints: Fingerprints | undefined;
   let name: string | undefined;
   let wantsName = false;
+  let recipientName: string | undefined;
   let history: HistoryMessage | 'unknown' | undefined;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
@@ -84,6 +86,7 @@ export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
     else if (tag === FINGERPRINTS) fingerprints = readFingerprints(reader);
     else if (tag === NAME) name = reader.name();
     else if (tag === WANTS_NAME) wantsName = reader.uint32() !== 0;
+    else if (tag === RECIPIENT_NAME) recipientName = reader.name();
     else if (tag === HISTORY) history = readHistory(reader) ?? 'unknown';
     else reader.skip(tag, KNOWN);
   }
@@ -106,6 +109,7 @@ export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
   if (history !== undefined) purposes.push({ kind: 'history', history, status: vector });
   if (purposes.length > 1) return 'bad-status';
   const content = purposes[0] ?? vector;
+  if (recipientName !== undefined) return { kind: 'introduction', name, wantsName, recipientName, content };
   return name === undefined && !wantsName ? content : { kind: 'introduction', name, wantsName, content };
 }
 
@@ -171,6 +175,7 @@ export function writeStatus(packet: StatusPacket, target: Uint8Array, offset: nu
   if (packet.kind === 'introduction') {
     if (packet.name !== undefined) end = writeTextField(target, end, NAME, packet.name);
     if (packet.wantsName) end = writeUintField(target, end, WANTS_NAME, 1);
+    if (packet.recipientName !== undefined) end = writeTextField(target, end, RECIPIENT_NAME, packet.recipientName);
   }
   if (content.kind === 'history') {
     const body = beginLengthDelimitedField(target, end, HISTORY);

@@ -53,6 +53,8 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       requests: { seed: 1, keys: entries.flatMap(({ requestKey }) => requestKey ?? []) },
       origins,
       peers,
+      stoppedPeers: state.stoppedPeers ?? [],
+      stoppedNames: state.stoppedNames ?? [],
       nextOwnId,
       mayHaveLostData: isDoubtful,
       lostOwnIds,

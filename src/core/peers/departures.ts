@@ -7,6 +7,7 @@
 //   suspected  Like active, but the node also polls the peer until any packet arrives.
 //   departed   The peer has finished its stop, or has ignored `MAX_POLLS` polls. `Peers` leaves it out of the list from
 //              which the protocols choose, until its next packet. All departed peers share one Status ping per period.
+//              The ping names the peer (`Peers.withName`), because its address may have passed to another node.
 //
 // Silence alone only raises a suspicion, because an idle peer may have nothing to send for hours.
 //

@@ -194,8 +194,9 @@ function validatePrivatePayload({ data, text }: PrivateMessage): DropReason | un
 // Statuses.
 
 /** An introduction is a Status packet, `content`, with which neighbors exchange their names. */
-function validateIntroduction({ name, content }: Introduction): DropReason | undefined {
+function validateIntroduction({ name, recipientName, content }: Introduction): DropReason | undefined {
   if (name !== undefined && !isValidName(name)) return 'bad-name';
+  if (recipientName !== undefined && !isValidName(recipientName)) return 'bad-name';
   return validatePacket(content);
 }
 

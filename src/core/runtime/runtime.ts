@@ -153,7 +153,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     if (options.segments !== undefined) this.rumors.log.keepIn(options.segments);
     if (storage === undefined) return;
     this.gate = new DurabilityGate(mode.origin, options.outbox, storage.log);
-    this.peers.restore(storage.restored.peers, storage.restored.stoppedPeers ?? []);
+    this.peers.restore(storage.restored.peers, storage.restored.stoppedPeers ?? [], storage.restored.stoppedNames);
     this.rumors.restore(storage.restored, storage.log, this.gate);
     this.vector.setStateBit(Capability.gaps, storage.restored.gaps.length > 0);
   }
@@ -191,6 +191,10 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   sendDirectly(packet: Packet, to: Peer): void {
+    // A route can still lead to a departed peer. Only a Status can name its recipient, so a ping replaces any other
+    // packet, which counts as lost. The packet would otherwise introduce this node to a new owner of the address.
+    if (this.peers.departedNameOf(to) !== undefined && !isStatusPacket(packet) && !isMemberLinkPacket(packet))
+      return void this.send({ kind: 'poll', status: this.vector.withEntries([]) }, to);
     // Only tests have an auditor. A closure that captured `packet` and `to` would make V8 allocate on every send, even
     // without an auditor. `bind` allocates only if the call happens.
     this.auditor?.(this.name, checkPacketInvariants.bind(undefined, this, packet, to));

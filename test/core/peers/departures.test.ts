@@ -58,8 +58,9 @@ describe('a peer that has finished its stop', () => {
   });
 
   test('is set aside after a restart of this node, and forgotten ten minutes later', () => {
-    const storage = new FakeDurableLog({ peers: [b], stoppedPeers: [a] });
+    const storage = new FakeDurableLog({ peers: [b], stoppedPeers: [a], stoppedNames: ['Ann'] });
     const node = new NodeHarness({ storage, arePeersUnknown: true }).publish('hello');
+    expect(node.node.listPeers()).toMatchObject([{ peer: b }, { peer: a, name: 'Ann' }]);
     storage.sync();
     expect(rumorsOf(node)).toEqual(['Me 1 to 2']);
     expect(Array.from(node.wait(10 * MINUTE_MS).node.neighbors)).toEqual([b]);
@@ -202,7 +203,9 @@ describe('a hub with discovered peers', () => {
     const { network, leaves, reaches } = openStar(100);
     for (const leaf of leaves) leaf.stop();
     network.run(HOUR_MS);
-    const restarted = leaves.map(({ address: { index } }) => network.spawn({ name: `n${index}`, index, start: 1 }));
+    const restarted = leaves.map(({ address: { index } }) =>
+      network.spawn({ name: `leaf${index - 1}`, index, start: 1 }),
+    );
     expect(reaches(restarted, 'hello', 110_000)).toBe(true);
   });
 
@@ -236,6 +239,53 @@ describe('a hub with discovered peers', () => {
     const restarted = spawn(1, [], 1);
     network.run(15_000);
     expect(restarted.texts()).toEqual(['hello']);
+  });
+
+  test.each<[string, (hub: MemoryNode) => unknown]>([
+    ['is idle', () => {}],
+    ['publishes', (hub) => hub.publish('news')],
+    ['searches', (hub) => hub.command(({ services }) => services.searches.start(['file'], 8))],
+    ['writes to the peer', (hub) => hub.command(({ services }) => services.sendPrivate('secret', 'leaf0'))],
+    ['stops', (hub) => hub.command((node) => node.drain())],
+  ])('leaves a node with another name at the address of a stopped peer alone if the hub %s', (_, act) => {
+    const { network, hub, leaves } = openStar(1);
+    const [leaf] = leaves as [MemoryNode];
+    leaf.publish('route');
+    network.run(1_000);
+    leaf.command((node) => node.drain());
+    network.run(10);
+    leaf.stop();
+    const other = network.spawn({ name: 'other', index: 1, start: 1 });
+    act(hub);
+    network.run(MINUTE_MS);
+    expect([other.node.listPeers(), other.texts()]).toEqual([[], []]);
+  });
+
+  test.each([0, 3, 10])('leaves the successor of a peer alone that has stopped after %i ms', (ms) => {
+    const { network } = openStar(0);
+    const leaf = network.spawn({ name: 'leaf', index: 1, peers: [0] });
+    leaf.publish('hello');
+    network.run(ms);
+    leaf.command((node) => node.drain());
+    network.run(8_000);
+    leaf.stop();
+    const other = network.spawn({ name: 'other', index: 1, start: 1 });
+    network.run(MINUTE_MS);
+    expect(other.node.listPeers()).toEqual([]);
+  });
+
+  test('delivers a private message to a stopped peer that has restarted without its peers', () => {
+    const { network, hub, leaves } = openStar(1, { antiEntropy: 0 });
+    const [leaf] = leaves as [MemoryNode];
+    leaf.publish('route');
+    network.run(1_000);
+    leaf.command((node) => node.drain());
+    network.run(10);
+    leaf.stop();
+    const restarted = network.spawn({ name: 'leaf0', index: 1, start: 1 });
+    hub.command(({ services }) => services.sendPrivate('secret', 'leaf0'));
+    network.run(1_000);
+    expect(restarted.texts()).toContain('secret');
   });
 
   test('serves a new node that reuses the address of a stopped peer', () => {
