@@ -96,7 +96,7 @@ func TestFailedTestLogsNodeOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The PEERS line is omitted.
-	want := regexp.MustCompile(`^last output of alice:\n.* node started .*\n.* node is ready; .*\nCLIENT MESSAGE hello\n$`)
+	want := regexp.MustCompile(`^last output of alice:\n.* node started .*\n.* node is ready; .*\nCLIENT MESSAGE hello\n.* node stopped\n$`)
 	if logged := failed.end(); !want.MatchString(logged) {
 		t.Fatalf("got %q", logged)
 	}
