@@ -86,7 +86,7 @@ export class ReusedIdDetector {
         if (content !== undefined && id > 0 && !hasEpoch(origin)) this.record(node, origin, id, from, content);
       },
       onNodeChange: (_at, node, change) => {
-        if (change !== 'restarted-without-state' || engine.externalNode?.(node) !== undefined) return;
+        if (change !== 'restarted-without-state' || engine.instance(node).external !== undefined) return;
         this.restarted.add(engine.names[node] as string);
         for (const byId of this.laterMessages.values())
           for (const later of byId.values()) later.hashByNode.delete(node);
@@ -229,7 +229,7 @@ export class ReusedIdDetector {
 
   private isCompared(node: number): boolean {
     const { engine } = this.network;
-    return isRunning(engine, node) && engine.externalNode?.(node) === undefined;
+    return isRunning(engine, node) && engine.instance(node).external === undefined;
   }
 
   private nodesOf({ nodes }: ConflictScope): readonly number[] {

@@ -82,7 +82,7 @@ export class RunEvidence implements NetworkObserver {
   onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
     if (!isUp) return;
     for (const node of [a, b])
-      for (const message of this.engine.externalNode?.(node)?.inferredState.listUnsent() ?? []) message.dueAt ??= at;
+      for (const message of this.engine.instance(node).external?.inferredState.listUnsent() ?? []) message.dueAt ??= at;
   }
 
   onStartFailed(node: number, error: PeersterError): void {
@@ -133,7 +133,7 @@ export class RunEvidence implements NetworkObserver {
   /** Returns the messages that external nodes have accepted but not sent, including those of earlier instances. */
   listUnsent(): UnsentMessage[] {
     return [...this.externalNodes].flatMap((node) => {
-      const state = this.engine.externalNode?.(node)?.inferredState;
+      const state = this.engine.instance(node).external?.inferredState;
       return (state?.listUnsent() ?? []).map((submission) => ({ node, submission, id: state?.idOf(submission.text) }));
     });
   }
@@ -144,7 +144,7 @@ export class RunEvidence implements NetworkObserver {
     return [...this.externalNodes].find(
       (node) =>
         engine.state(node) === 'up' &&
-        engine.externalNode?.(node)?.inferredState.hasUnsent &&
+        engine.instance(node).external?.inferredState.hasUnsent &&
         engine.neighbors(node).size > 0,
     );
   }
@@ -153,7 +153,7 @@ export class RunEvidence implements NetworkObserver {
   listRunningPrograms(): ExternalNode[] {
     const { engine } = this;
     const running = [...this.externalNodes].filter((node) => engine.state(node) === 'up');
-    return running.flatMap((node) => engine.externalNode?.(node) ?? []);
+    return running.flatMap((node) => engine.instance(node).external ?? []);
   }
 
   /** Returns the findings for `computeResult`. */
@@ -179,15 +179,15 @@ export class RunEvidence implements NetworkObserver {
   }
 
   private addNode(node: number): void {
-    if (this.engine.externalNode?.(node) !== undefined) this.externalNodes.add(node);
+    if (this.engine.instance(node).external !== undefined) this.externalNodes.add(node);
   }
 
   private recordExit(node: number): void {
-    const failure = this.engine.failureOf?.(node);
+    const failure = this.engine.instance(node).failure;
     if (failure === undefined) return;
     if (this.engine.state(node) === 'down') this.currentFailures.set(node, failure);
     this.exits.push({ node, at: this.engine.time.now, description: failure, isFailedStart: false });
-    this.wasKilled ||= this.engine.externalNode?.(node)?.wasKilled === true;
+    this.wasKilled ||= this.engine.instance(node).external?.wasKilled === true;
   }
 
   private recordError(error: Error): void {

@@ -50,7 +50,7 @@ export class StartedActions {
     this.actions.add(action);
     return () => {
       this.actions.delete(action);
-      if (publisher === undefined || engine.externalNode?.(publisher) === undefined) return;
+      if (publisher === undefined || engine.instance(publisher).external === undefined) return;
       if (engine.state(publisher) === 'up') this.slowestMs = Math.max(this.slowestMs ?? 0, engine.time.now - action.at);
       else if (!this.interruptedAt.has(publisher)) this.interruptedAt.set(publisher, action.at);
     };
@@ -70,7 +70,7 @@ export class StartedActions {
     return [...this.actions].some(({ publisher }) => {
       // In virtual time, the other actions take effect immediately.
       if (publisher === undefined) return !engine.time.isVirtual;
-      const state = engine.externalNode?.(publisher)?.inferredState;
+      const state = engine.instance(publisher).external?.inferredState;
       if (state === undefined || engine.state(publisher) === 'paused') return false;
       return !(this.impairedAt < Infinity && state.hasUnsent && state.mayHoldMessages);
     });
@@ -82,7 +82,7 @@ export class StartedActions {
    * @param runningSince Network time at which the node last started or resumed, in milliseconds.
    */
   findStall(node: number, runningSince: number): PeersterError | undefined {
-    const { name, inferredState: state } = this.engine.externalNode?.(node) ?? {};
+    const { name, inferredState: state } = this.engine.instance(node).external ?? {};
     if (state === undefined) return undefined;
     const { now } = this.engine.time;
     const fail = (problem: string, ms: number) =>

@@ -70,7 +70,11 @@ export class UnicastDiagnoser {
   diagnoseMessage({ origin, destination, hops, previous }: TracedMessage): Diagnosis {
     const latest = this.follow(hops, origin, destination, 'the message');
     const last = latest.status === 'no-route' ? this.engine.find(latest.path.at(-1) as string) : undefined;
-    if (last !== undefined && this.engine.state(last) === 'up' && this.engine.node?.(last)?.hasQueuedPrivateMessages)
+    if (
+      last !== undefined &&
+      this.engine.state(last) === 'up' &&
+      this.engine.instance(last).core?.hasQueuedPrivateMessages
+    )
       return {
         status: 'in-flight',
         path: latest.path,
@@ -241,7 +245,7 @@ export class UnicastDiagnoser {
   private diagnoseNoRoute(path: readonly string[], destination: string): Diagnosis {
     const name = path.at(-1) as string;
     const node = this.engine.find(name);
-    const isExternal = node !== undefined && this.engine.externalNode?.(node) !== undefined;
+    const isExternal = node !== undefined && this.engine.instance(node).external !== undefined;
     const cause = `${name} ${isExternal ? 'sent nothing, so it probably ' : ''}had no route to ${destination}`;
     return this.withObstacle({ status: 'no-route', path, cause }, destination);
   }

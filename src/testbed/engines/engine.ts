@@ -14,6 +14,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { Member } from '../../core/protocol/member.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { UnconfirmedPrivateMessages } from '../../core/unicast-services.js';
+import type { VersionVectorEntry } from '../../gen/peerster/v1/node.js';
 import type { MessageRequest, NodeControl, PeerChange } from '../../node/control/node-control.js';
 import { quoteInput } from '../../text/format.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
@@ -65,6 +66,29 @@ export interface PeerLinks {
   toGossipAddress(address: string): string;
 }
 
+/** An instance of a node. Once the node has started, exactly one of `core`, `remote` and `external` is defined. */
+export interface Instance {
+  /** A built-in node in this process, for reading. Use `Engine.control` to change the node. */
+  readonly core?: Node | undefined;
+  /** A built-in node in another process. */
+  readonly remote?: RemoteNode | undefined;
+  /** A node that runs an external program. */
+  readonly external?: ExternalNode | undefined;
+  /** Reason for an unexpected exit. Undefined if the node is running or has stopped on request. */
+  readonly failure?: string | undefined;
+  /** Whether an emulated disk is still saving the node's log. Real disks progress without a wait. */
+  readonly isSavingLog?: boolean;
+}
+
+/** Requests the state of a built-in node in another process. The `fetch` methods reject if the node does not respond. */
+export interface RemoteNode {
+  fetchVector(signal: AbortSignal): Promise<readonly VersionVectorEntry[]>;
+  fetchMembers(signal: AbortSignal): Promise<readonly Member[]>;
+  fetchUnconfirmedMessages(signal: AbortSignal): Promise<UnconfirmedPrivateMessages>;
+  /** See `Engine.refreshVectors`. */
+  refreshVector(): Promise<void>;
+}
+
 /**
  * A running network of gossip nodes. Nodes are identified by their index, in the order in which they were added.
  * Commands resolve when they have taken effect, which is usually immediate in an emulated network. Invalid commands
@@ -81,6 +105,8 @@ export interface Engine {
   /** Returns the index of the node with this name, or undefined if the network never had such a node. */
   find(name: string): number | undefined;
   state(node: number): NodeState;
+  /** Returns the current or most recent instance of a node. */
+  instance(node: number): Instance;
 
   /** Throws INVALID_NAME or INVALID_SETTING if `add` would reject the node's name or options. */
   checkNewNode(scenarioNode: ScenarioNode): void;
@@ -144,22 +170,12 @@ export interface Engine {
    * retried messages. Reading a vector causes an update shortly afterward, which is enough for a wait. Call this method
    * before a check that is not repeated. It skips nodes that hang, and never rejects.
    */
-  refreshVectors?(): Promise<void>;
+  refreshVectors(): Promise<void>;
   /**
    * Returns the `NodeControl` of a built-in node in this process, and undefined for other nodes. Use `uiAddress` to
    * reach a node in another process.
    */
   control(node: number): NodeControl | undefined;
-  /** Returns a built-in emulated node for reading, without the cost of creating its `NodeControl`. */
-  node?(node: number): Node;
-  /** Requests the member list of a node in another process. Rejects if the node does not respond. */
-  fetchMembers?(node: number, signal: AbortSignal): Promise<readonly Member[] | undefined>;
-  /** Requests the unconfirmed private messages of a node in another process. Rejects if the node does not respond. */
-  fetchUnconfirmedMessages?(node: number, signal: AbortSignal): Promise<UnconfirmedPrivateMessages | undefined>;
-  /** Reports whether a node has saved its whole log. Absent in real time, where disks progress without a wait. */
-  hasSavedLog?(node: number): boolean;
-  /** Returns the current instance of an external node, or undefined for a built-in node. */
-  externalNode?(node: number): ExternalNode | undefined;
   /** Returns the address (ip:port) of a node's UIPort, or undefined if the node has none. */
   uiAddress(node: number): string | undefined;
   /** Returns the credentials that a node's API requires, or undefined if it requires none. */
@@ -189,8 +205,6 @@ export interface Engine {
   readonly sent?: { readonly packets: number; readonly bytes: number };
   /** Calls `onPacketCut` now for the datagrams on removed links, instead of when the datagrams would have arrived. */
   reportCutPackets?(): void;
-  /** Returns the reason why a node exited unexpectedly, or undefined if it is running or has stopped on request. */
-  failureOf?(node: number): string | undefined;
   /** The nodes on real sockets that a Shutdown call or a signal has stopped or is stopping, even if restarted later. */
   readonly stoppedOnRequest?: ReadonlySet<number>;
   /** Resolves when the observers have been notified of the processes that have already begun to exit. */

@@ -273,7 +273,8 @@ export class TimelineExecutor {
     const { engine } = this;
     return command.catch((error: unknown) => {
       const isStopping = error instanceof PeersterError && error.code === 'CLOSED';
-      const hasStopped = node !== undefined && engine.state(node) === 'down' && engine.failureOf?.(node) === undefined;
+      const hasStopped =
+        node !== undefined && engine.state(node) === 'down' && engine.instance(node).failure === undefined;
       if (isStopping || (hasStopped && isNodeDown(error))) return undefined;
       throw error;
     });

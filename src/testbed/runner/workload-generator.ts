@@ -89,7 +89,7 @@ export class WorkloadGenerator {
     const random = sender.random.fork(`${number}`);
     const node = sender.node ?? this.nodes.pick(random.fork('sender'));
     const text = createMessageText(sender.workload, number, random);
-    if (node === undefined || (engine.state(node) !== 'up' && engine.failureOf?.(node) === undefined)) return;
+    if (node === undefined || (engine.state(node) !== 'up' && engine.instance(node).failure === undefined)) return;
     this.submittedCount++;
     this.activeCalls++;
     const onEnd = this.track(node, text);

@@ -276,7 +276,7 @@ describe('external program lifecycle and failures', () => {
       const directories: string[] = [];
       const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
       const onRun = (network: ScenarioRunner) =>
-        void directories.push(network.engine.externalNode?.(0)?.directory ?? '');
+        void directories.push(network.engine.instance(0).external?.directory ?? '');
       expect(
         (await runScenarioRepeatedly({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs,
       ).toHaveLength(2);
@@ -435,7 +435,7 @@ describe('external program lifecycle and failures', () => {
         readyPattern: 'source.txt',
       });
       const built = await openTestEngine(open(program), { nodes: 3, topology: 'line' });
-      const directories = [0, 1, 2].map((node) => built.externalNode?.(node)?.directory ?? '');
+      const directories = [0, 1, 2].map((node) => built.instance(node).external?.directory ?? '');
       for (const each of directories)
         expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
       expect(new Set(directories).size).toBe(3);
@@ -456,7 +456,7 @@ describe('external program lifecycle and failures', () => {
       readyPattern: '^64$',
     });
     const shared = await openTestEngine(open(program), { nodes: 2, topology: 'line' });
-    expect([0, 1].map((node) => shared.externalNode?.(node)?.directory)).toEqual([directory, directory]);
+    expect([0, 1].map((node) => shared.instance(node).external?.directory)).toEqual([directory, directory]);
     await shared.close();
     expect(readdirSync(directory)).toEqual(['source.txt']);
   });

@@ -110,7 +110,9 @@ describe.each(['processes', 'attached'] as const)('a signal to a node of the %s 
   test('stops the node on request, also if it is repeated', async () => {
     // The node waits two seconds for its paused neighbors to confirm its departure.
     const { network, pid } = await open(engine, `membership: true\ntimeline:${ACTIONS}`);
-    await expect.poll(async () => network.engine.fetchMembers?.(N2, AbortSignal.timeout(5_000))).toHaveLength(3);
+    await expect
+      .poll(async () => network.engine.instance(N2).remote?.fetchMembers(AbortSignal.timeout(5_000)))
+      .toHaveLength(3);
     for (const node of [0, 2]) await network.engine.pause(node);
     const repeat = setInterval(() => {
       try {

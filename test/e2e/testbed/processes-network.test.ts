@@ -124,13 +124,13 @@ describe('process supervisor', requires('linux'), () => {
     }
   });
 
-  test('failureOf reports a node that exited unexpectedly, but not a node that the engine killed on purpose', async () => {
+  test('the engine reports a failure for a node that exited unexpectedly, but not for a node that it killed on purpose', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const isFirst = (pid: number) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(`-name=${engine.names[0]}`);
     process.kill(startedHere().find(isFirst) as number, 'SIGKILL');
     expect(await engine.time.until(() => engine.state(0) === 'down', 10_000)).toBe(true);
     await engine.crash(1);
-    expect([engine.failureOf?.(0), engine.failureOf?.(1)]).toEqual([
+    expect([engine.instance(0).failure, engine.instance(1).failure]).toEqual([
       expect.stringMatching(/ exited: killed by SIGKILL/),
       undefined,
     ]);

@@ -16,7 +16,14 @@ function createTracer() {
   const names = ['a', 'b', 'c', 'd'];
   const time = { now: 0, isVirtual: true };
   const find = (name: string) => (names.includes(name) ? names.indexOf(name) : undefined);
-  const engine = { names, time, find, state: () => 'up', areLinked: () => true } as unknown as Engine;
+  const engine = {
+    names,
+    time,
+    find,
+    state: () => 'up',
+    areLinked: () => true,
+    instance: () => ({}),
+  } as unknown as Engine;
   const tracer = new UnicastTracer(engine, new ActiveFaults(new Random(1), names));
   const obstacles = { findBetween: () => 1 } as unknown as DeliveryObstacleFinder;
   const diagnoser = new UnicastDiagnoser(

@@ -25,7 +25,7 @@ import { checkAttachedFault, type LinkFault } from '../../scenario/faults/fault.
 import { faultsOfLink } from '../../scenario/faults/per-link-behavior.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import type { SocketAddress } from '../../scenario/programs/courses/course.js';
-import { cannotKeepStateError } from '../engine.js';
+import { cannotKeepStateError, type Instance } from '../engine.js';
 import { toFaultMessage } from '../fault-messages.js';
 import { toNumericSettings } from '../numeric-settings.js';
 import { type EngineOptions, resolveNodeSettings } from '../options.js';
@@ -87,8 +87,8 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
     return this.socketLinks.find(node)?.credentials;
   }
 
-  override failureOf(node: number): string | undefined {
-    return this.losses.get(node)?.message;
+  override instance(node: number): Instance {
+    return { remote: super.instance(node).remote, failure: this.losses.get(node)?.message };
   }
 
   override checkCanKeepState(node: number): void {

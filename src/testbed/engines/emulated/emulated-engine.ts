@@ -19,8 +19,13 @@ import { type ExternalProgram, programForNode } from '../../scenario/programs/ex
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
 import { createConnections } from '../connections.js';
-import { cannotKeepStateError, type Engine, type NetworkCounts, unknownAddressError } from '../engine.js';
-import type { ExternalNode } from '../foreign-nodes/external-node.js';
+import {
+  cannotKeepStateError,
+  type Engine,
+  type Instance,
+  type NetworkCounts,
+  unknownAddressError,
+} from '../engine.js';
 import { NodeAddresses } from '../foreign-nodes/node-addresses.js';
 import type { StdioNodeHost, StdioNodeLifecycle } from '../foreign-nodes/stdio-manager.js';
 import type {
@@ -167,7 +172,7 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
   }
 
   checkCanKeepState(index: number): void {
-    if (this.externalNode(index) !== undefined) throw cannotKeepStateError(this.names[index] as string);
+    if (this.instance(index).external !== undefined) throw cannotKeepStateError(this.names[index] as string);
   }
 
   async restart(index: number, requested: RestartMemory): Promise<void> {
@@ -356,7 +361,7 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
   async publish(index: number, text: string, isScheduled = false, request?: MessageRequest): Promise<number> {
     const wait = <T>(begin: () => T): T => (isScheduled ? this.time.asScheduledWait(begin) : begin());
     this.nodes.check(index, ['up']);
-    const external = this.externalNode(index);
+    const external = this.instance(index).external;
     if (external !== undefined) return wait(() => external.publish(text));
     if (!this.node(index).isSettled) await wait(() => this.control(index)?.ready());
     const append = (node: Node): number =>
@@ -387,11 +392,11 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
   }
 
   vector(index: number): readonly Want[] {
-    return this.externalNode(index)?.inferredState.vector() ?? this.node(index).vector();
+    return this.instance(index).external?.inferredState.vector() ?? this.node(index).vector();
   }
 
   nextId(index: number, origin: string): number {
-    return this.externalNode(index)?.inferredState.nextId(origin) ?? this.node(index).nextId(origin);
+    return this.instance(index).external?.inferredState.nextId(origin) ?? this.node(index).nextId(origin);
   }
 
   /**
@@ -399,7 +404,7 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
    * closed but can still read the last state.
    */
   control(index: number): EmulatedNodeControl | undefined {
-    if (this.externalNode(index) !== undefined) return undefined;
+    if (this.instance(index).external !== undefined) return undefined;
     const node = this.nodes.at(index);
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
@@ -427,17 +432,14 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
     return this.nodes.at(index).fileDisk;
   }
 
-  externalNode(index: number): ExternalNode | undefined {
-    return this.stdioNodes?.at(index);
+  instance(index: number): Instance {
+    const external = this.stdioNodes?.at(index);
+    if (external !== undefined) return { external, failure: external.failure };
+    return { core: this.node(index), isSavingLog: this.logDisks?.of(index)?.isSavingEntries === true };
   }
 
-  hasSavedLog(index: number): boolean {
-    return this.logDisks?.of(index)?.isSavingEntries !== true;
-  }
-
-  failureOf(index: number): string | undefined {
-    return this.externalNode(index)?.failure;
-  }
+  /** The version vectors of emulated nodes are always current. */
+  async refreshVectors(): Promise<void> {}
 
   printed(index: number): ReturnType<Engine['printed']> {
     const instance = this.stdioNodes?.at(index);
@@ -449,7 +451,7 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
   }
 
   gossipAddress(index: number): string {
-    return this.externalNode(index)?.gossipAddress ?? `virtual:${index}`;
+    return this.instance(index).external?.gossipAddress ?? `virtual:${index}`;
   }
 
   nodeOf(peer: Peer): number | undefined {

@@ -2,6 +2,7 @@
 // limit the size of the network.
 
 import { type GrpcServer, serveNode } from '../../../api/serve-node.js';
+import type { Node } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
@@ -134,6 +135,10 @@ class LocalInstance implements NodeInstance {
       throw error;
     }
     return instance;
+  }
+
+  get core(): Node {
+    return this.control.query((node) => node);
   }
 
   get gossipAddress(): string {

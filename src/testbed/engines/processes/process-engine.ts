@@ -79,7 +79,7 @@ export class ProcessEngine extends SocketEngine {
   }
 
   credentialsOf(node: number): RouteCredentials | undefined {
-    return this.externalNode(node) === undefined ? this.nodeToken : undefined;
+    return this.instance(node).external === undefined ? this.nodeToken : undefined;
   }
 
   protected startNode(init: NodeInit): Promise<NodeInstance> {

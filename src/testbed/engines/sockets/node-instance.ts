@@ -9,11 +9,9 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import type { Member, MemberChangeReason } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
-import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
-import type { Engine } from '../engine.js';
-import type { ExternalNode } from '../foreign-nodes/external-node.js';
+import type { Engine, Instance } from '../engine.js';
 import type { TrafficInference } from '../foreign-nodes/traffic-inference.js';
 import type { NodeConfig } from '../options.js';
 import type { UdpProxy } from './proxy/udp-proxy.js';
@@ -76,21 +74,15 @@ export interface NodeInit extends NodeConfig {
  * One instance of a node on a real socket, in this process or another one. An instance lasts from the node's start
  * until the node loses its in-memory state.
  */
-export interface NodeInstance {
+export interface NodeInstance extends Instance {
   /** Address (ip:port) of the gossip socket. */
   readonly gossipAddress: string;
   /** Address (ip:port) of the UIPort, or undefined if the node does not serve the Peerster API. */
   readonly uiAddress: string | undefined;
   /** The node's `NodeControl`, or undefined if the node runs in another process. */
   readonly control: NodeControl | undefined;
-  /** Reason for an unexpected exit. Undefined if the node is running or has stopped on request. */
-  readonly failure?: string | undefined;
-  /** This instance as an `ExternalNode`, if it runs an external program. */
-  readonly external?: ExternalNode;
   vector(): readonly Want[];
   nextId(origin: string): number;
-  /** See `Engine.refreshVectors`. Present only for built-in nodes in other processes. */
-  refreshVector?(): Promise<void>;
   /** Publishes a message as soon as the node can assign an ID, and returns the ID. */
   publish(text: string): Promise<number>;
   /** Publishes a file for other nodes to download. See `Engine.publishFile`. */
@@ -99,10 +91,6 @@ export interface NodeInstance {
   removePeer(address: string): Promise<void>;
   /** Returns the addresses (ip:port) of the node's peers. Absent for external nodes, whose peers are inferred. */
   listPeers?(): Promise<readonly string[]>;
-  /** Requests the node's member list. Present only for built-in nodes in other processes. */
-  fetchMembers?(signal: AbortSignal): Promise<readonly Member[]>;
-  /** Requests the node's unconfirmed private messages. Present only for built-in nodes in other processes. */
-  fetchUnconfirmedMessages?(signal: AbortSignal): Promise<UnconfirmedPrivateMessages>;
   /** Replaces the set of event kinds that the node reports. Resolves when the subscription is active. */
   subscribe(kinds: ReadonlySet<EventKind>): Promise<void>;
   pause(): Promise<void>;

@@ -10,9 +10,7 @@ import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind } from '../../../core/protocol/events.js';
-import type { Member } from '../../../core/protocol/member.js';
 import type { Want } from '../../../core/protocol/packet.js';
-import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import { parseAddress } from '../../../system/address.js';
 import { isFullyConnected, isSelfOrganizing, type NetworkMembership } from '../../scenario/membership.js';
@@ -20,8 +18,7 @@ import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { cannotKeepStateError, type Engine, type Neighbors } from '../engine.js';
-import type { ExternalNode } from '../foreign-nodes/external-node.js';
+import { cannotKeepStateError, type Engine, type Instance, type Neighbors } from '../engine.js';
 import { TrafficInference } from '../foreign-nodes/traffic-inference.js';
 import {
   type NetworkObserver,
@@ -178,7 +175,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       // observers still consider the node to be running.
       if (isGraceful) this.reportChange(node, 'removed');
       const left = isGraceful ? await Promise.allSettled([slot.instance?.leave?.()]) : [];
-      if (isGraceful && this.failureOf(node) !== undefined) this.observers.onLateCrash(node);
+      if (isGraceful && this.instance(node).failure !== undefined) this.observers.onLateCrash(node);
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled(
         [...slot.neighbors].map((other) => this.peerLinks.closeLink(node, other)),
@@ -231,7 +228,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return this.command([node], async (slot) => {
       await this.peerLinks.refreshUnlisted(node);
       // A paused node counts toward convergence, but cannot report its version vector.
-      await slot.requireUp().refreshVector?.();
+      await slot.requireUp().remote?.refreshVector();
       const instance = slot.requireUp();
       slot.state = 'paused';
       try {
@@ -323,7 +320,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   async refreshVectors(): Promise<void> {
     const running = this.slots.filter(({ state }) => state === 'up');
-    await Promise.all(running.map(async ({ instance }) => instance?.refreshVector?.()));
+    await Promise.all(running.map(async ({ instance }) => instance?.remote?.refreshVector()));
     this.time.wakeWaits();
   }
 
@@ -333,7 +330,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
    */
   private instanceToRead(node: number): NodeInstance | undefined {
     const { instance } = this.slotOf(node);
-    if (instance?.refreshVector === undefined || this.isRefreshScheduled || this.closing !== undefined) return instance;
+    if (instance?.remote === undefined || this.isRefreshScheduled || this.closing !== undefined) return instance;
     this.isRefreshScheduled = true;
     this.time.at(this.time.now + VECTOR_REFRESH_DELAY_MS, () => {
       this.isRefreshScheduled = false;
@@ -342,28 +339,16 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     return instance;
   }
 
+  instance(node: number): Instance {
+    return this.slotOf(node).instance ?? {};
+  }
+
   control(node: number): NodeControl | undefined {
     return this.slotOf(node).instance?.control;
   }
 
   uiAddress(node: number): string | undefined {
     return this.slotOf(node).instance?.uiAddress;
-  }
-
-  async fetchMembers(node: number, signal: AbortSignal): Promise<readonly Member[] | undefined> {
-    return this.slotOf(node).instance?.fetchMembers?.(signal);
-  }
-
-  async fetchUnconfirmedMessages(node: number, signal: AbortSignal): Promise<UnconfirmedPrivateMessages | undefined> {
-    return this.slotOf(node).instance?.fetchUnconfirmedMessages?.(signal);
-  }
-
-  externalNode(node: number): ExternalNode | undefined {
-    return this.slotOf(node).instance?.external;
-  }
-
-  failureOf(node: number): string | undefined {
-    return this.slotOf(node).instance?.failure;
   }
 
   gossipAddress(node: number): string | undefined {
@@ -526,7 +511,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     if (slot.instanceCount !== instance + 1 || slot.state === 'removed' || this.closing !== undefined) return;
     // `crash` ends an instance that cannot recover. Other instances outlive the crash, and can still stop or fail.
     if (slot.state === 'down' && slot.instance?.recover === undefined) return;
-    if (this.failureOf(node) === undefined) this.stoppedOnRequest.add(node);
+    if (this.instance(node).failure === undefined) this.stoppedOnRequest.add(node);
     else {
       this.stoppedOnRequest.delete(node); // A node that is dying refuses messages too.
       if (slot.state === 'down') this.observers.onLateCrash(node);

@@ -159,7 +159,7 @@ async function waitUntilDelivered(
   const condition = vectorCondition(hosted, delivered);
   if (await wait(hosted, condition, timeoutMs, signal)) return true;
   // A short wait can end before the engine has refreshed the version vectors.
-  await engine.refreshVectors?.();
+  await engine.refreshVectors();
   return wait(hosted, condition, 0, signal);
 }
 
@@ -208,11 +208,10 @@ function vectorCondition(
     const node = selected?.[index] ?? index;
     if (selected === undefined && engine.state(node) !== 'up') return true;
     if (versionVector.some((each) => engine.nextId(node, latestOrigins.resolve(each)) <= each.lastId)) return false;
-    const saving =
-      engine.state(node) === 'up' && engine.hasSavedLog?.(node) === false ? engine.node?.(node) : undefined;
-    if (saving === undefined) return true;
+    const { core, isSavingLog } = engine.instance(node);
+    if (!isSavingLog || core === undefined || engine.state(node) !== 'up') return true;
     const resolved = versionVector.map((each) => ({ ...each, ...splitOrigin(latestOrigins.resolve(each)) }));
-    return !hasUnsavedRumors(saving, resolved);
+    return !hasUnsavedRumors(core, resolved);
   };
   const holdsAtAll = createTrueForAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt);
   return {
@@ -251,17 +250,21 @@ async function waitForReportedVectors(
   signal: AbortSignal,
   nodes: Iterable<number> = engine.names.keys(),
 ): Promise<void> {
-  // Emulated nodes run in this process, so their version vectors are always current. Creating a `NodeControl` for each
-  // of them would only waste memory.
-  if (engine.time.isVirtual) return;
-  const remoteNodes = [...nodes].filter((node) => engine.state(node) === 'up' && engine.control(node) === undefined);
+  const remoteNodes = [...nodes].filter(
+    (node) => engine.state(node) === 'up' && engine.instance(node).remote !== undefined,
+  );
   if (remoteNodes.length === 0) return;
   const until = AbortSignal.any([
     signal,
     timeoutSignal(Math.min(Math.max(timeoutMs, MIN_REPORT_TIMEOUT_MS), MAX_REPORT_TIMEOUT_MS)),
   ]);
+  const fetchVector = (node: number) =>
+    engine
+      .instance(node)
+      .remote?.fetchVector(until)
+      .catch(() => []);
   const vectors = await Promise.all(
-    remoteNodes.map(async (node) => ({ node, origins: await readVector(engine, node, until) })),
+    remoteNodes.map(async (node) => ({ node, origins: (await fetchVector(node)) ?? [] })),
   );
   const isReported = (): boolean =>
     vectors.every(
@@ -271,7 +274,7 @@ async function waitForReportedVectors(
   if (await engine.time.until(isReported, LOG_REPORT_DELAY_MS, signal)) return;
   // The engine learns of rumors from the nodes' logs. The rumors that it is still missing probably appear in no log, as
   // is the case for route rumors, so make it fetch the version vectors.
-  void engine.refreshVectors?.();
+  void engine.refreshVectors();
   await engine.time.until(isReported, MAX_REPORT_TIMEOUT_MS, signal);
 }
 
@@ -284,26 +287,12 @@ export async function waitForPublications(
   entries: readonly Pick<VersionVectorEntry, 'origin' | 'epoch'>[],
   signal: AbortSignal,
 ): Promise<void> {
+  if (engine.time.isVirtual) return;
   const named = new Set(entries.flatMap(({ origin, epoch }) => (epoch ? [] : (engine.find(origin) ?? []))));
   const restarted = [...named].filter((node) => crashTimes.has(node));
   // A node in this process reports its new messages when its version vector is read.
   for (const node of restarted) engine.vector(node);
   await waitForReportedVectors(engine, MIN_REPORT_TIMEOUT_MS, signal, restarted);
-}
-
-async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly VersionVectorEntry[]> {
-  const address = engine.uiAddress(node);
-  if (address === undefined) return [];
-  // Load gRPC lazily, because emulated networks do not need it.
-  const { connect } = await import('../../../../clients/typescript/src/connect.js');
-  const connection = connect(address, engine.credentialsOf?.(node));
-  try {
-    return (await connection.node.getVersionVector({}, { signal })).versionVector;
-  } catch {
-    return [];
-  } finally {
-    connection.close();
-  }
 }
 
 /** Maximum number of missing-rumor entries in an explanation. */

@@ -1,7 +1,6 @@
 // The conditions of convergence other than having the same rumors: accurate member lists, completed shutdowns, saved
 // messages, and confirmed private messages. AwaitConverged in network.proto describes them for users.
 
-import type { Node } from '../../../core/node.js';
 import type { Member } from '../../../core/protocol/member.js';
 import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import { timeoutSignal } from '../../../system/system-clock.js';
@@ -31,13 +30,13 @@ export class Settlement {
     this.agreement = network.members && new MemberAgreement(hosted, network.members, (node) => this.viewOf(node));
     this.privateTraffic = new PrivateTraffic(
       hosted,
-      (node) => this.coreOf(node)?.unconfirmedPrivateMessages ?? this.remoteUnconfirmed.get(node),
+      (node) => engine.instance(node).core?.unconfirmedPrivateMessages ?? this.remoteUnconfirmed.get(node),
     );
     this.areAllSaved = createTrueForAllIndexesCheck(
       () => (network.scenario.storage === undefined ? 0 : engine.names.length),
       (node) => {
         this.lastCheckedDisk = node;
-        return engine.state(node) !== 'up' || engine.hasSavedLog?.(node) !== false;
+        return engine.state(node) !== 'up' || !engine.instance(node).isSavingLog;
       },
     );
   }
@@ -55,7 +54,7 @@ export class Settlement {
   async refresh(signal: AbortSignal): Promise<void> {
     const { engine } = this.hosted;
     if (engine.time.isVirtual) return;
-    const isRemote = (node: number): boolean => engine.state(node) === 'up' && !engine.control(node);
+    const isRemote = (node: number): boolean => engine.state(node) === 'up' && engine.instance(node).core === undefined;
     const members = this.agreement === undefined ? [] : [...engine.names.keys()];
     await Promise.all([
       ...members.filter(isRemote).map((node) => this.fetchView(node, signal)),
@@ -66,7 +65,10 @@ export class Settlement {
   private async fetchUnconfirmed(node: number, signal: AbortSignal): Promise<void> {
     const timeout = AbortSignal.any([signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
     try {
-      this.remoteUnconfirmed.set(node, await this.hosted.engine.fetchUnconfirmedMessages?.(node, timeout));
+      this.remoteUnconfirmed.set(
+        node,
+        await this.hosted.engine.instance(node).remote?.fetchUnconfirmedMessages(timeout),
+      );
     } catch {
       if (!signal.aborted) this.remoteUnconfirmed.delete(node);
     }
@@ -76,7 +78,7 @@ export class Settlement {
     const { engine, settings } = this.hosted;
     const timeout = AbortSignal.any([signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
     try {
-      const members = (await engine.fetchMembers?.(node, timeout)) ?? [];
+      const members = (await engine.instance(node).remote?.fetchMembers(timeout)) ?? [];
       const byName = new Map<string, Member>(members.map((member) => [member.name, member]));
       this.remoteViews.set(node, { find: (name) => byName.get(name), settings });
       this.unavailable.delete(node);
@@ -117,14 +119,8 @@ export class Settlement {
     return engine.names.some((_, node) => engine.state(node) === 'down');
   }
 
-  /** Returns a node's core, or undefined if the node runs in another process. */
-  private coreOf(index: number): Node | undefined {
-    const { engine } = this.hosted;
-    return engine.node?.(index) ?? engine.control(index)?.query((each) => each);
-  }
-
   private viewOf(index: number): MemberView | undefined {
-    const node = this.coreOf(index);
+    const node = this.hosted.engine.instance(index).core;
     if (node === undefined) return this.remoteViews.get(index);
     return { find: (name) => node.membership?.find(name), settings: node.settings };
   }

@@ -61,7 +61,7 @@ export class DirectFeed implements ApplicationFeed {
   private stopListening: (() => void) | undefined;
 
   constructor(engine: Engine, node: number) {
-    const [external, control] = [engine.externalNode?.(node), engine.control(node)];
+    const [external, control] = [engine.instance(node).external, engine.control(node)];
     const source = external === undefined ? (control as NodeControl) : createExternalNodeControl(engine, external);
     this.context = new ServiceContext(source, VERSION, this.closeController.signal);
     this.position = this.context.log.oldest;

@@ -326,15 +326,15 @@ function describeChannel({ kind, topic, destination }: SentMessage): string {
 /** Returns the reasons why nodes exited unexpectedly, followed by the last output of the other external programs. */
 async function describePrograms(engine: Engine): Promise<string[]> {
   const all = [...engine.names.keys()];
-  const exited = all.filter((node) => engine.failureOf?.(node) !== undefined);
-  const nodes = [...new Set([...exited, ...all.filter((node) => engine.externalNode?.(node) !== undefined)])];
+  const exited = all.filter((node) => engine.instance(node).failure !== undefined);
+  const nodes = [...new Set([...exited, ...all.filter((node) => engine.instance(node).external !== undefined)])];
   const omitted = nodes.splice(MAX_OUTPUT.programs).length;
   const lines = (await Promise.all(nodes.map((node) => describeProgram(engine, node)))).flat();
   return omitted === 0 ? lines : [...lines, `omitted the output of ${formatCount(omitted, 'more node')}`];
 }
 
 async function describeProgram(engine: Engine, node: number): Promise<string[]> {
-  const failure = engine.failureOf?.(node);
+  const failure = engine.instance(node).failure;
   if (failure !== undefined) return [failure]; // The reason includes the last output.
   const lines = ((await engine.printed(node)) ?? [])
     .filter(({ text }) => isNotableLine(text))

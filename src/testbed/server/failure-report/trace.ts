@@ -286,10 +286,10 @@ export class Trace {
   }
 
   private describeNodeChange(node: number, change: NodeStateChange): string {
-    if (change === 'crashed' && this.engine.failureOf?.(node) !== undefined) return UNEXPECTED_EXIT;
+    if (change === 'crashed' && this.engine.instance(node).failure !== undefined) return UNEXPECTED_EXIT;
     if (change !== 'restarted-without-state') return NODE_CHANGES[change];
     // External programs and applications can keep data in their own files, which the server cannot observe.
-    if (this.engine.externalNode?.(node) !== undefined) return 'restarted';
+    if (this.engine.instance(node).external !== undefined) return 'restarted';
     if (this.hasStorage) return 'restarted with storage kept';
     return this.applicationNodes.has(this.nameOf(node))
       ? 'restarted with a new application instance'

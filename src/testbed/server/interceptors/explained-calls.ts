@@ -81,8 +81,7 @@ const explainEmptyWait =
     const isAwaited = toPrivateMessagePredicate(node, request.filter);
     const undelivered = findUndeliveredMessages(hosted, call, isAwaited, MAX_LISTED_ON_TIMEOUT);
     const nodes = node === undefined ? undefined : [resolveNodeIndex(hosted.engine, node)];
-    if (!hosted.engine.time.isVirtual && hosted.network.reusedIds.isReusePossible)
-      await hosted.engine.refreshVectors?.();
+    if (hosted.network.reusedIds.isReusePossible) await hosted.engine.refreshVectors();
     const conflicts = describeConflicts(hosted.network.reusedIds.find({ nodes }));
     const lines = undelivered.map(descriptionOf).concat(conflicts ?? []);
     return { ...page, explanation: lines.join('\n') };

@@ -28,7 +28,7 @@ function canDiscoverRoutes({ engine, settings, network }: HostedNetwork): boolea
   return (
     settings.extensions &&
     network.scenario.nodes.every((node) => node.settings?.extensions !== false) &&
-    engine.names.every((_, node) => engine.externalNode?.(node) === undefined)
+    engine.names.every((_, node) => engine.instance(node).external === undefined)
   );
 }
 

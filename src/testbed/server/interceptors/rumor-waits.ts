@@ -30,7 +30,7 @@ export function resolveEpochs(hosted: HostedNetwork, node: number): Interceptor 
     async getVersionVector(request, call, next) {
       const { versionVector } = await next(request, call);
       const names = versionVector.flatMap(({ origin, epoch }) => (epoch ? { origin } : []));
-      if (!hosted.engine.time.isVirtual) await waitForPublications(hosted, names, call.signal);
+      await waitForPublications(hosted, names, call.signal);
       return { versionVector: hosted.latestOrigins.disambiguate(versionVector) };
     },
   };
@@ -46,7 +46,7 @@ async function awaitRumors(
   const { time } = hosted.engine;
   const end = time.now + toWaitOptions(request, call).timeout;
   const remainingMs = (): number => Math.max(0, roundToMicroseconds(end - time.now));
-  if (!time.isVirtual) await waitForPublications(hosted, request.versionVector, call.signal);
+  await waitForPublications(hosted, request.versionVector, call.signal);
   let response: AwaitRumorsResponse | undefined;
   while (response === undefined) {
     const timeout = request.timeout && toDuration(remainingMs());
@@ -129,7 +129,7 @@ async function explainTimeout(
   call: CallContext,
 ): Promise<unknown> {
   if (!hasReason(error, 'TIMED_OUT', call)) return error;
-  if (!hosted.engine.time.isVirtual) await hosted.engine.refreshVectors?.();
+  await hosted.engine.refreshVectors();
   const entry = vector.find((each) => each.epoch && highestStoredId(hosted.engine, originOf(each)) < each.lastId);
   const reason =
     entry === undefined

@@ -43,7 +43,7 @@ export class UnreadScanner {
 
   private scan(node: number): boolean {
     const { engine, tokens, filter, scanned } = this;
-    const external = engine.externalNode?.(node);
+    const external = engine.instance(node).external;
     const control = engine.state(node) === 'up' ? engine.control(node) : undefined;
     const log = external?.record.log ?? control?.query((core) => core.log);
     if (log === undefined) {
