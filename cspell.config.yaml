@@ -10,6 +10,7 @@ files:
   - Makefile
 ignorePaths:
   - src/gen
+  - test/gen
   - proto/{google,grpc}
   - clients/go/peersterv1*
   - clients/python/src/peerster/{v1,v1alpha,sync}

@@ -75,7 +75,7 @@ check-site: docs
 
 # Runs the code generators, and fails if they change a file. The comparison is with the working tree and not with Git, so
 # that uncommitted changes pass.
-GENERATED_CODE := src/gen $(addprefix clients/,go/peersterv1 go/peersterv1alpha) \
+GENERATED_CODE := src/gen test/gen $(addprefix clients/,go/peersterv1 go/peersterv1alpha) \
 	$(addprefix clients/python/src/peerster/,v1 v1alpha sync)
 list-generated-code = find $(GENERATED_CODE) -type f ! -name '*.pyc' -exec cksum {} + | sort -k 3
 check-regenerated: dev-packages

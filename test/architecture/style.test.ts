@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { type Source, sourcesIn } from './sources.js';
 
 const SOURCES = sourcesIn('src').filter(({ path }) => !path.startsWith('src/gen/'));
-const TESTS = sourcesIn('test').filter(({ path }) => !path.startsWith('test/architecture/'));
+const TESTS = sourcesIn('test').filter(({ path }) => !/^test\/(architecture|gen)\//.test(path));
 
 function findMatches(sources: readonly Source[], pattern: RegExp): readonly string[] {
   return sources.flatMap(({ path, code }) => [...code.matchAll(pattern)].map((match) => `${path}: ${match[0]}`));

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
+import { GossipPacket } from '../gen/gossip.js';
 
 const KEY = Buffer.alloc(32, 1);
 const HELLO_KEY = Buffer.from(hkdfSync('sha256', KEY, '', 'peerster hello red', 32));

@@ -11,9 +11,9 @@ import {
   searchResult,
   simple,
 } from '../../src/core/protocol/packet.js';
-import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { decode, encode, encodedSize, type WirePacket } from '../../src/wire/codec.js';
 import { type ExplainedField, explain } from '../../src/wire/explain.js';
+import { GossipPacket } from '../gen/gossip.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
 import { toGeneratedPacket } from './support/generated.js';
 import { toGoValue } from './support/go-value.js';

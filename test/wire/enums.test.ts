@@ -3,10 +3,10 @@
 import { describe, expect, test } from 'vitest';
 import { HandshakeFlag, HandshakeType, KeepaliveType, keepalive } from '../../src/core/protocol/member-link-packet.js';
 import { Capability, FloodState, RouteOutcome, routeAck } from '../../src/core/protocol/packet.js';
-import * as generated from '../../src/gen/peerster/v1/gossip.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { HISTORY_KINDS } from '../../src/wire/history-message.js';
 import { DEPARTURES } from '../../src/wire/member-message.js';
+import * as generated from '../gen/gossip.js';
 
 /** Returns the positive values of an enum in ascending order. Some constants have no name for 0. */
 function valuesOf(constants: object): number[] {
