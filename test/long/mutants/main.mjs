@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { requireKnownNames } from '../../../scripts/lib/arguments.mjs';
 import { run, runOrThrow } from '../../../scripts/lib/run.mjs';
 import { runCheck } from '../../../scripts/lib/run-check.mjs';
+import { applyMutant } from './apply.mjs';
 import { MUTANTS } from './mutants.mjs';
 
 const VITEST = 'node_modules/.bin/vitest';
@@ -19,6 +20,11 @@ requireKnownNames(
   MUTANTS.map(({ name }) => name),
 );
 const mutants = MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name));
+
+await runCheck('each mutant has a unique name and quotes the current source code', () => {
+  assert.equal(new Set(MUTANTS.map(({ name }) => name)).size, MUTANTS.length);
+  for (const mutant of mutants) applyMutant(mutant, readFileSync(mutant.file, 'utf8'));
+});
 
 // The tests must detect each mutant with the seed that CI uses.
 process.env.PEERSTER_DEFAULT_SEED = '1';
