@@ -89,9 +89,10 @@ export class RangeGrid {
   /** Returns the nodes in the nine cells around a position, which include all nodes that are within range. */
   around(position: Point): number[] {
     const nodes: number[] = [];
-    for (let near = 0; near < 9; near++)
-      for (const node of this.cells.get(this.cellOf(position, (near % 3) - 1, Math.floor(near / 3) - 1)) ?? [])
-        nodes.push(node);
+    for (let near = 0; near < 9; near++) {
+      const cell = this.cells.get(this.cellOf(position, (near % 3) - 1, Math.floor(near / 3) - 1));
+      if (cell !== undefined) for (const node of cell) nodes.push(node);
+    }
     return nodes;
   }
 

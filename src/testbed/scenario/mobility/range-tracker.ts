@@ -9,13 +9,15 @@ import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import { endTimeOf, isWithin, PathPosition, RangeGrid, type Waypoints } from './geometry.js';
 
 /** The margin as a fraction of the range. */
-const MARGIN = 0.5;
+const MARGIN = 1;
 
 class TrackedNode extends PathPosition {
   /** The position at which the pairs were last listed. */
   readonly listed = { x: Number.NaN, y: Number.NaN };
   readonly contacts = new Set<TrackedNode>();
   isMoving = true;
+  readonly start = this.waypoints[0] as number;
+  readonly end = endTimeOf(this.waypoints);
 
   constructor(
     waypoints: Waypoints,
@@ -47,7 +49,7 @@ export class RangeTracker {
   ) {
     this.nodes = paths.map((waypoints, index) => new TrackedNode(waypoints, index));
     this.moving = [...this.nodes];
-    this.waiting = this.nodes.filter((node) => startOf(node) > 0).sort((a, b) => startOf(b) - startOf(a));
+    this.waiting = this.nodes.filter((node) => node.start > 0).sort((a, b) => b.start - a.start);
     this.grid = new RangeGrid(range * (1 + MARGIN));
   }
 
@@ -58,7 +60,7 @@ export class RangeTracker {
   advanceTo(time: number): readonly Readonly<Pair>[] {
     const { waiting, moving, range } = this;
     let isOutdated = time === 0;
-    for (let node = waiting.at(-1); node !== undefined && startOf(node) <= time; node = waiting.at(-1)) {
+    for (let node = waiting.at(-1); node !== undefined && node.start <= time; node = waiting.at(-1)) {
       waiting.pop();
       if (!node.isMoving) moving.push(node);
       node.isMoving = isOutdated = true;
@@ -103,12 +105,8 @@ export class RangeTracker {
       }
     }
     this.pairs = pairs;
-    this.moving = moving.filter((node) => (node.isMoving = startOf(node) <= time && time < endTimeOf(node.waypoints)));
+    this.moving = moving.filter((node) => (node.isMoving = node.start <= time && time < node.end));
   }
-}
-
-function startOf({ waypoints }: TrackedNode): number {
-  return waypoints[0] as number;
 }
 
 function checkLinkCount(count: number): void {
