@@ -27,6 +27,8 @@ interface Publication {
 /** Tracks when each origin last published, and removes the origins that have expired. */
 export class OriginExpiry implements Timer {
   private readonly newest = new Map<Origin, Publication>();
+  /** Lower bounds of the times in `newest`. Undefined if an origin may be silent, so that the next check must run. */
+  private oldest: { publishedAt: number; learnedAt: number } | undefined;
 
   /** @param isRunning Returns whether an origin is the current epoch of this node or of a live member. */
   constructor(
@@ -60,6 +62,8 @@ export class OriginExpiry implements Timer {
       newest.learnedAt = context.now;
     }
     origin.isSilent = this.isOld(publishedAt);
+    if (origin.isSilent) this.oldest = undefined;
+    else if (this.oldest !== undefined) this.oldest.publishedAt = Math.min(this.oldest.publishedAt, publishedAt);
   }
 
   /** Returns whether something that was published at this time, in Unix milliseconds, is older than the expiry age. */
@@ -77,16 +81,21 @@ export class OriginExpiry implements Timer {
       this,
       now + Math.min(MAX_CHECK_INTERVAL_MS, Math.ceil(settings.originExpiry / CHECKS_PER_EXPIRY)),
     );
+    const isExpired = ({ publishedAt, learnedAt }: Publication): boolean =>
+      now - learnedAt > settings.originExpiry || (publishedAt !== undefined && this.isOld(publishedAt));
+    if (this.oldest !== undefined && this.newest.size === rumors.origins.length && !isExpired(this.oldest)) return;
+    const oldest = { publishedAt: Number.POSITIVE_INFINITY, learnedAt: now };
     const expired: string[] = [];
     for (const origin of rumors.origins) {
       // If no rumor has stated a time, the age counts from the first check.
       const newest = this.newest.get(origin) ?? { publishedAt: undefined, learnedAt: now };
       this.newest.set(origin, newest);
-      const { publishedAt, learnedAt } = newest;
-      origin.isSilent =
-        now - learnedAt > settings.originExpiry || (publishedAt !== undefined && this.isOld(publishedAt));
+      oldest.publishedAt = Math.min(oldest.publishedAt, newest.publishedAt ?? Number.POSITIVE_INFINITY);
+      oldest.learnedAt = Math.min(oldest.learnedAt, newest.learnedAt);
+      origin.isSilent = isExpired(newest);
       if (origin.isSilent && !origin.hasMessages && !this.isRunning(origin.name)) expired.push(origin.name);
     }
+    this.oldest = isExpired(oldest) ? undefined : oldest;
     rumors.remove(expired);
   }
 }
