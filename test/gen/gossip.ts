@@ -1162,8 +1162,8 @@ export interface StatusRange {
  */
 export interface Fingerprints {
   /**
-   * The random salt for the hash function. The initiator chooses a new salt for each exchange, and replies reuse that
-   * salt.
+   * The random salt for the hash function. The initiator chooses a new salt at least whenever its version vector has
+   * changed, and replies reuse that salt.
    */
   salt?:
     | number

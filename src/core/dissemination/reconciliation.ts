@@ -2,8 +2,10 @@
 // X20 in docs/reference/protocol.md. `Reconciliation` implements the exchange, and `VectorFingerprinter` computes its
 // fingerprints.
 //
-// An attacker could choose origin names that make two different vectors collide, so each exchange has a new random
-// salt. The price is that a node hashes its whole vector for each exchange instead of updating the fingerprint.
+// An attacker could choose origin names that make two different vectors collide, so the hash has a random salt. A node
+// chooses a new salt whenever its vector has changed. The node that has accepted the attacker's origins last therefore
+// uses a salt that the attacker did not know. While a large vector is unchanged, the node repeats its salt, so that
+// neither the node nor its peers hash their vectors again.
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { DeclinedOrigins } from '../delivery/declined-origins.js';
@@ -32,6 +34,8 @@ interface NameRange {
  */
 export class Reconciliation {
   private salts: SecureRandom | undefined;
+  /** The salt of the latest exchange, the version of the vector for which it was chosen, and its number of uses. */
+  private salt: { readonly value: number; readonly version: number; uses: number } | undefined;
   private readonly fingerprinter: VectorFingerprinter;
   /**
    * Bytes that each peer has used of its reply budget in the current anti-entropy period. A peer is charged for the
@@ -51,10 +55,18 @@ export class Reconciliation {
   start(peer: Peer): void {
     const { context } = this.parts;
     this.excludeDeclined(peer);
-    this.salts ??= context.secureRandom('salts');
-    const salt = this.salts.next();
+    const salt = this.chooseSalt();
     const whole = this.describe('', undefined, this.fingerprinter.find('', undefined), salt);
     context.outbox.send(this.createPacket(salt, [whole]), peer);
+  }
+
+  private chooseSalt(): number {
+    const { context, rumors } = this.parts;
+    const isLarge = rumors.origins.length >= MIN_ORIGINS_TO_REPEAT_SALT;
+    if (isLarge && this.salt?.version === rumors.version && this.salt.uses++ < MAX_SALT_USES) return this.salt.value;
+    this.salts ??= context.secureRandom('salts');
+    this.salt = { value: this.salts.next(), version: rumors.version, uses: 1 };
+    return this.salt.value;
   }
 
   /**
@@ -177,6 +189,15 @@ function addRange(ranges: NameRange[], range: NameRange): void {
  */
 const MAX_LISTED_ORIGINS = 64;
 
+/** Number of origins from which a node repeats its salt. A smaller vector is cheap to hash. */
+const MIN_ORIGINS_TO_REPEAT_SALT = 32;
+
+/** Maximum number of exchanges with one salt. It bounds the effect of a collision if the peer starts no exchanges. */
+const MAX_SALT_USES = 64;
+
+/** Maximum number of salts for which `VectorFingerprinter` caches the fingerprint of the whole vector. */
+const MAX_CACHED_SALTS = 32;
+
 /** Number of subranges into which `Reconciliation` splits a large range of origins whose fingerprints differ. */
 const SUBRANGE_COUNT = 16;
 
@@ -217,12 +238,14 @@ interface IndexRange {
  * Computes fingerprints for ranges of a version vector.
  *
  * The class caches prefix sums of the entry hashes until the vector or the salt changes. The fingerprint of a range is
- * the difference of two prefix sums.
+ * the difference of two prefix sums. Each peer repeats its own salt, so the class also caches the fingerprint of a large,
+ * whole vector for several salts.
  */
 export class VectorFingerprinter {
   private sums = new Float64Array(1);
   private version = -1;
   private salt = 0;
+  private wholes: { readonly version: number; readonly bySalt: Map<number, number> } | undefined;
   private isExcluded: ((origin: Origin) => boolean) | undefined;
 
   constructor(private readonly source: VectorSource) {}
@@ -240,7 +263,18 @@ export class VectorFingerprinter {
     return { from, to: upTo === undefined ? sorted.length : Math.max(from, indexOfOriginAfter(sorted, upTo)) };
   }
 
-  fingerprint({ from, to }: IndexRange, salt: number): number {
+  fingerprint(range: IndexRange, salt: number): number {
+    const { sorted, version } = this.source;
+    const isWhole = range.to - range.from === sorted.length && this.isExcluded === undefined;
+    if (!isWhole || sorted.length < MIN_ORIGINS_TO_REPEAT_SALT) return this.compute(range, salt);
+    if (this.wholes?.version !== version || this.wholes.bySalt.size >= MAX_CACHED_SALTS)
+      this.wholes = { version, bySalt: new Map() };
+    const whole = this.wholes.bySalt.get(salt) ?? this.compute(range, salt);
+    this.wholes.bySalt.set(salt, whole);
+    return whole;
+  }
+
+  private compute({ from, to }: IndexRange, salt: number): number {
     if (this.version !== this.source.version || this.salt !== salt) this.sum(salt);
     const [before, all] = [this.sums[from] as number, this.sums[to] as number];
     return all >= before ? all - before : all + (MODULUS - before);

@@ -119,14 +119,20 @@ describe('reconciliation of version vectors with 5,000 origins', () => {
     expect(second.receive(a, ...sent).takeRumors()).toEqual([]);
   });
 
-  test('version vector fingerprints use a new salt in each anti-entropy period, so crafted origin names cannot hide a difference', () => {
+  test('version vector fingerprints use a new salt after each change, so crafted origin names cannot hide a difference', () => {
     const node = nodeWithOrigins(NAMES, b);
-    const sent = node.wait(20_000).takePackets('fingerprints');
-    expect(sent.length).toBeGreaterThan(1);
-    expect(new Set(sent.map(({ packet: { fingerprints } }) => fingerprints.salt)).size).toBe(sent.length);
-    expect(new Set(sent.map(({ packet: { fingerprints } }) => fingerprints.ranges[0]?.fingerprint)).size).toBe(
-      sent.length,
-    );
+    const salts = ['x', 'y', 'z'].map((name) => {
+      node.receive(b, rumorFrom(name, 1, 'x'));
+      return node.wait(5_000).takePackets('fingerprints').at(-1)?.packet.fingerprints.salt;
+    });
+    expect(new Set(salts).size).toBe(3);
+  });
+
+  test('an unchanged large version vector repeats its salt for 64 exchanges', () => {
+    const sent = nodeWithOrigins(NAMES, b).wait(200_000).takePackets('fingerprints');
+    const bySalt = Map.groupBy(sent, ({ packet: { fingerprints } }) => fingerprints.salt);
+    expect(bySalt.size).toBeGreaterThan(1);
+    expect(Math.max(...Array.from(bySalt.values(), ({ length }) => length))).toBe(64);
   });
 });
 
