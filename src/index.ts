@@ -19,6 +19,7 @@ export {
   Node,
   NodeState,
   PeersterError,
+  SendStatus,
   StatusCode,
   type VersionVector,
 } from '../clients/typescript/src/index.js';

@@ -91,6 +91,16 @@ const (
 	MessageTruncated = pb.MessageKind_MESSAGE_KIND_TRUNCATED
 )
 
+// Statuses of a sent private message, for the SendStatus field of a listed NodeMessage.
+const (
+	// SendPending means that the node keeps sending the message, which may already have arrived.
+	SendPending = pb.SendStatus_SEND_STATUS_PENDING
+	// SendAcknowledged means that the destination has stored the message.
+	SendAcknowledged = pb.SendStatus_SEND_STATUS_ACKNOWLEDGED
+	// SendGivenUp means that the node no longer sends the message, which may have arrived or may still arrive.
+	SendGivenUp = pb.SendStatus_SEND_STATUS_GIVEN_UP
+)
+
 // Reasons for skipping rumors, for the Reason field of a Gap.
 const (
 	// GapUnavailable means that no reachable neighbor had the rumors any more.

@@ -52,8 +52,8 @@ func (o TopicOption) applyToWatch(watch *watchOptions) { watch.topics = append(w
 // rumors with this topic, and gaps, which may hide such rumors. An empty topic does not restrict a watch.
 func WithTopic(topic string) TopicOption { return TopicOption{topic} }
 
-// WithDestination makes [Node.Send] send a private message, without a topic, to the named node. The message can be
-// lost. Send fails with reason NO_ROUTE if the node finds no route to the destination within the timeout.
+// WithDestination makes [Node.Send] send a private message, without a topic, to the named node. The node sends the
+// message until the destination acknowledges it. Send fails with reason NO_ROUTE if the node finds no route to the destination within the timeout.
 func WithDestination(name string) SendOption {
 	return sendOption(func(o *sendOptions) { o.destination = &name })
 }
@@ -99,6 +99,14 @@ func (o sendOptions) isInvalidText(payload string) bool {
 func invalidText(name string, metadata map[string]string) error {
 	message := name + " is not valid UTF-8: pass AsBinary to send arbitrary bytes"
 	return &Error{Code: codes.InvalidArgument, Reason: ReasonInvalidText, Message: message, Metadata: metadata}
+}
+
+// GiveUp gives up all pending private messages to a node that will not return, or whose path cannot carry one of them,
+// and returns their number. A given-up message may still arrive, out of order. [Node.Messages] lists the SendStatus of
+// each message. GiveUp fails with reason INVALID_REQUEST if the name is malformed.
+func (n *Node) GiveUp(ctx context.Context, destination string) (int, error) {
+	response, err := n.RPC.GiveUpMessages(ctx, &pb.GiveUpMessagesRequest{Destination: destination})
+	return int(response.GetMessageCount()), err
 }
 
 // Send publishes payload (1 to 8,192 bytes) as a rumor. It returns when this node has accepted the message. Pass the

@@ -72,6 +72,7 @@ function memoryRows(limits) {
     ['Announcements of missing rumors', 'core/dissemination/tree/missing-rumors.ts', missing, 60],
     ['Return routes and duplicate detection entries', 'core/unicast, core/search', 3 * limits.returnRoutes, 400],
     ['IDs of private messages', 'core/unicast/duplicate-filter.ts', limits.totalPrivateMessageIds, 40],
+    ['Private messages that await a predecessor', 'core/unicast/early-messages.ts', limits.earlyMessageBytes, 1],
     ['Chunk numbers in search results', 'core/search/searches.ts', 3 * limits.searchResultChunks, 8],
     ['Pending block reads', 'core/files/files.ts', limits.pendingBlockReads, 9_000],
     [

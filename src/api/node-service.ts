@@ -19,7 +19,7 @@ import {
 import { createMemberReaders, joinCluster } from './methods/members.js';
 import { awaitRumors, listMessages, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
-import { MessageSender, type PublishListener } from './methods/send.js';
+import { giveUpMessages, MessageSender, type PublishListener } from './methods/send.js';
 import { watchEvents } from './methods/watch-events.js';
 import type { ServiceHandlers } from './rpc-method.js';
 import type { ServiceContext } from './service-context.js';
@@ -34,6 +34,7 @@ export function createNodeService(
     getNode: (_, call) => ({ node: describeNode(context.control, context.version), scope: getScope(call) }),
     sendMessage: (request, call) => sender.send(request, call),
     batchSendMessages: (request, call) => sender.sendBatch(request, call),
+    giveUpMessages: (request, call) => giveUpMessages(context, request, call),
     listMessages: (request, call) => listMessages(context, request, call),
     watchRumors: (request, call) => watchRumors(context, request, call),
     addPeer: (request, call) => addPeer(context, request, call),

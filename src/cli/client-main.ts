@@ -20,6 +20,7 @@ export const CLIENT_LOADERS: Readonly<Record<ClientCommandName, () => Promise<Co
   routes: async () => (await import('./node-client/routes.js')).routesCommand,
   share: async () => (await import('./node-client/share.js')).shareCommand,
   files: async () => (await import('./node-client/files.js')).filesCommand,
+  'give-up': async () => (await import('./node-client/give-up.js')).giveUpCommand,
   unshare: async () => (await import('./node-client/unshare.js')).unshareCommand,
   download: async () => (await import('./node-client/download.js')).downloadCommand,
 };

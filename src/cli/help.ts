@@ -35,6 +35,7 @@ const COMMAND_GROUPS = {
   'Administration commands': [
     ['status', "show a node's configuration, state and traffic counters"],
     ['routes', "show a node's routing table"],
+    ['give-up', 'give up the pending private messages to a node'],
     ['log', "check, export, back up or restore a node's log"],
     ['tls', 'manage TLS certificates for remote access'],
     ['cluster-key', "generate the key that encrypts a cluster's traffic"],
@@ -75,6 +76,7 @@ export const CLIENT_COMMANDS = [
   'tags',
   'search',
   'routes',
+  'give-up',
   'share',
   'files',
   'unshare',

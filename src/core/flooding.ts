@@ -201,6 +201,7 @@ export class Flooding {
     const waits = new Map<Peer, Wait>();
     let peerCount = 0;
     for (const peer of peers.all) {
+      if (flood.listener?.omitted?.has(peer)) continue;
       // The rate limit allows a burst of `routeFloodRate` packets. A flood leaves out any peers beyond that number,
       // which bounds its work and its waits.
       if (flood.request.hopLimit === 0 || ++peerCount > LIMITS.routeFloodRate) break;

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { partition, withDuration } from '../../clients/typescript/src/faults.js';
-import type { Node } from '../../clients/typescript/src/index.js';
+import { type Node, SendStatus } from '../../clients/typescript/src/index.js';
 import { openNetwork } from '../support/open-network.js';
 
 const CONFIRMED = { destination: 'n3', minReplicas: 2, requestId: 'r' };
@@ -12,6 +12,10 @@ async function openConverged(options: Parameters<typeof openNetwork>[0]) {
   await network.node('n3').send('hello');
   await network.awaitConverged();
   return { network, n1: network.node('n1'), n3: network.node('n3') };
+}
+
+async function listPrivate(node: Node) {
+  return (await node.rpc.listMessages({})).messages.filter(({ destination }) => destination !== '');
 }
 
 async function countCopies(node: Node): Promise<number> {
@@ -86,13 +90,44 @@ test('convergence waits for a parked message only if its destination is reachabl
   expect(await countCopies(n3)).toBe(1);
 });
 
-test('a retry of a confirmed send fails for good after the sender has restarted', async () => {
+test('a retry of a confirmed send keeps waiting after the sender has restarted with its disk', async () => {
   const { n1, n3 } = await openConverged({ topology: 'ring', storage: true });
   await n3.kill();
   await expect(n1.send('private', { ...CONFIRMED, timeout: 100 })).rejects.toMatchObject({ reason: 'TIMED_OUT' });
-  await n1.kill();
   await n1.restart();
-  await expect(n1.send('private', CONFIRMED)).rejects.toMatchObject({ reason: 'MESSAGE_DISCARDED' });
+  await expect(n1.send('private', { ...CONFIRMED, timeout: 100 })).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+  await n3.restart();
+  await n1.send('private', CONFIRMED);
+  await n1.restart();
+  await n1.send('private', CONFIRMED);
+  expect(await countCopies(n3)).toBe(1);
+});
+
+test('a retry is delivered once although the sender has lost its record of the request', async () => {
+  const { n1, n3 } = await openConverged({ topology: 'ring' });
+  await n1.send('private', CONFIRMED);
+  await n1.restart();
+  await n1.send('private', CONFIRMED);
+  expect(await countCopies(n3)).toBe(1);
+});
+
+test.each(['kill', 'shutdown'] as const)('the send statuses and the order survive a %s of the sender', async (stop) => {
+  const { network, n1, n3 } = await openConverged({ topology: 'ring', storage: true });
+  const { SEND_STATUS_ACKNOWLEDGED: done, SEND_STATUS_GIVEN_UP: givenUp, SEND_STATUS_PENDING: pending } = SendStatus;
+  await n1.send('first', CONFIRMED);
+  await n3.kill();
+  await n1.send('dropped', { destination: 'n3' });
+  await network.advance(60_000);
+  expect([await n1.giveUp('n3'), await n1.giveUp('n3')]).toEqual([1, 0]);
+  for (const text of ['a', 'b']) await n1.send(text, { destination: 'n3' });
+  await n1[stop]();
+  await n1.restart();
+  expect((await listPrivate(n1)).map(({ sendStatus }) => sendStatus)).toEqual([done, givenUp, pending, pending]);
+  await n3.restart();
+  await n1.send('c', { destination: 'n3' });
+  await network.awaitConverged();
+  expect((await listPrivate(n1)).map(({ sendStatus }) => sendStatus)).toEqual([done, givenUp, done, done, done]);
+  expect((await listPrivate(n3)).map(({ text }) => text)).toEqual(['first', 'a', 'b', 'c']);
 });
 
 test('the course mode refuses a confirmed send', async () => {

@@ -901,6 +901,13 @@ export interface PrivateMessage {
   bestEffort?:
     | boolean
     | undefined;
+  /**
+   * The duplicate key (M13) of the origin's last earlier message to this destination that was pending when this copy
+   * was sent. The destination delivers that message first. Ignored in the course mode.
+   */
+  previous?:
+    | bigint
+    | undefined;
   /** The route repair fields. Sent only to peers that have announced the routes capability. */
   route: RouteHeader | undefined;
 }
@@ -2840,6 +2847,7 @@ function createBasePrivateMessage(): PrivateMessage {
     hopLimit: undefined,
     data: undefined,
     bestEffort: undefined,
+    previous: undefined,
     route: undefined,
   };
 }
@@ -2866,6 +2874,12 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     }
     if (message.bestEffort !== undefined) {
       writer.uint32(136).bool(message.bestEffort);
+    }
+    if (message.previous !== undefined) {
+      if (BigInt.asUintN(64, message.previous) !== message.previous) {
+        throw new globalThis.Error("value provided for field message.previous of type uint64 too large");
+      }
+      writer.uint32(144).uint64(message.previous);
     }
     if (message.route !== undefined) {
       RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
@@ -2942,6 +2956,14 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
             message.bestEffort = reader.bool();
             continue;
           }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.previous = reader.uint64() as bigint;
+            continue;
+          }
           case 20: {
             if (tag !== 162) {
               break;
@@ -2979,6 +3001,7 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
         : isSet(object.best_effort)
         ? globalThis.Boolean(object.best_effort)
         : undefined,
+      previous: isSet(object.previous) ? BigInt(object.previous) : undefined,
       route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
@@ -3006,6 +3029,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     if (message.bestEffort !== undefined) {
       obj.bestEffort = message.bestEffort;
     }
+    if (message.previous !== undefined) {
+      obj.previous = message.previous.toString();
+    }
     if (message.route !== undefined) {
       obj.route = RouteHeader.toJSON(message.route);
     }
@@ -3024,6 +3050,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     message.hopLimit = object.hopLimit ?? undefined;
     message.data = object.data ?? undefined;
     message.bestEffort = object.bestEffort ?? undefined;
+    message.previous = (object.previous !== undefined && object.previous !== null)
+      ? BigInt(object.previous)
+      : undefined;
     message.route = (object.route !== undefined && object.route !== null)
       ? RouteHeader.fromPartial(object.route)
       : undefined;

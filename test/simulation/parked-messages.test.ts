@@ -1,6 +1,6 @@
 // Tests how private messages wait for an absent destination (R27 in docs/reference/protocol.md).
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { RouteRepairStep } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { searchPauseAfter } from '../../src/core/unicast/parked-messages.js';
@@ -10,6 +10,13 @@ import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 const PER_DESTINATION = LIMITS.heldPackets / 4;
 /** Time within which a message on a silent route is parked, in milliseconds. */
 const PARKING_MS = 45_000;
+
+/** Changes a limit, and returns a function that restores it. */
+function setLimit(name: 'parkedMessageBytes' | 'parkedDestinations', value: number): () => void {
+  const before = LIMITS[name];
+  Object.assign(LIMITS, { [name]: value });
+  return () => void Object.assign(LIMITS, { [name]: before });
+}
 
 /** Starts a star around n1. The sender is n0, which has a route to every node. */
 function startStar(size = 3) {
@@ -143,24 +150,52 @@ describe('the limits of parked messages', { tags: ['slow'] }, () => {
     expect(network.runUntil(() => sender.node.services.hasRoomFor('n2'), 10_000)).toBe(true);
   });
 
-  test('beyond the total limit, a node gives up the messages of the longest absence and reports that', () => {
+  test('a full queue refuses messages to absent destinations, loses none, and does not slow a neighbor', () => {
+    const { network, sender, send, received, isolate } = startStar(5);
+    const heal = isolate(2, 3);
+    onTestFinished(setLimit('parkedMessageBytes', 100));
+    send('waiting');
+    network.run(PARKING_MS);
+    expect(() => send('refused')).toThrow(expect.objectContaining({ code: 'NO_ROUTE' }));
+    // One message tests a destination that has not responded lately.
+    for (const to of [3, 4]) send('probe', to);
+    expect(sender.node.services.hasRoomFor('n3')).toBe(false);
+    network.run(100);
+    for (const to of [1, 4]) for (let count = 0; count < PER_DESTINATION; count++) send('x', to);
+    network.run(PARKING_MS);
+    expect(() => send('refused', 3)).toThrow(expect.objectContaining({ code: 'NO_ROUTE' }));
+    heal();
+    network.run(31_000);
+    expect([received(2), received(3), received(1)?.length]).toEqual([['waiting'], ['probe'], PER_DESTINATION]);
+  });
+
+  test('beyond the limit on destinations, a node gives up the longest absence and reports that', () => {
     const { network, send, received, isolate, steps } = startStar(4);
     const heal = isolate(2, 3);
-    const limits = LIMITS as { parkedMessageBytes: number };
-    const { parkedMessageBytes } = limits;
-    limits.parkedMessageBytes = 1_000;
-    try {
-      for (const to of [2, 3]) {
-        send('waiting', to);
-        network.run(PARKING_MS);
-      }
-    } finally {
-      limits.parkedMessageBytes = parkedMessageBytes;
+    onTestFinished(setLimit('parkedDestinations', 1));
+    for (const to of [2, 3]) {
+      send('waiting', to);
+      network.run(PARKING_MS);
     }
     heal();
     network.run(31_000);
     expect([received(2), received(3)]).toEqual([[], ['waiting']]);
     expect(steps.filter((step) => step === 'undelivered')).toHaveLength(1);
+  });
+
+  test('the searches of a hub that is cut off cost the same number of datagrams for each destination', () => {
+    const [few = 0, many = 0] = [10, 40].map((leaves) => {
+      const { network, nodes } = startStar(leaves + 1);
+      let count = 0;
+      network.rules.add((from) => ((count += Number(from === 1)), DROP));
+      for (const { node } of nodes.toSpliced(1, 1))
+        nodes[1]?.command(({ services }) => services.sendPrivate('x', node.name));
+      network.run(100_000);
+      count = 0;
+      network.run(120_000);
+      return count / leaves;
+    });
+    expect(many).toBeLessThan(1.2 * few);
   });
 });
 

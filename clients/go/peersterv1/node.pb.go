@@ -29,6 +29,63 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// The state of a private message at its sender.
+type SendStatus int32
+
+const (
+	// Default value. Indicates that the field is not set.
+	SendStatus_SEND_STATUS_UNSPECIFIED SendStatus = 0
+	// The node keeps sending the message, which may already have arrived.
+	SendStatus_SEND_STATUS_PENDING SendStatus = 1
+	// The destination has stored the message.
+	SendStatus_SEND_STATUS_ACKNOWLEDGED SendStatus = 2
+	// The node no longer sends the message, which may have arrived or may still arrive.
+	SendStatus_SEND_STATUS_GIVEN_UP SendStatus = 3
+)
+
+// Enum value maps for SendStatus.
+var (
+	SendStatus_name = map[int32]string{
+		0: "SEND_STATUS_UNSPECIFIED",
+		1: "SEND_STATUS_PENDING",
+		2: "SEND_STATUS_ACKNOWLEDGED",
+		3: "SEND_STATUS_GIVEN_UP",
+	}
+	SendStatus_value = map[string]int32{
+		"SEND_STATUS_UNSPECIFIED":  0,
+		"SEND_STATUS_PENDING":      1,
+		"SEND_STATUS_ACKNOWLEDGED": 2,
+		"SEND_STATUS_GIVEN_UP":     3,
+	}
+)
+
+func (x SendStatus) Enum() *SendStatus {
+	p := new(SendStatus)
+	*p = x
+	return p
+}
+
+func (x SendStatus) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (SendStatus) Descriptor() protoreflect.EnumDescriptor {
+	return file_peerster_v1_node_proto_enumTypes[0].Descriptor()
+}
+
+func (SendStatus) Type() protoreflect.EnumType {
+	return &file_peerster_v1_node_proto_enumTypes[0]
+}
+
+func (x SendStatus) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use SendStatus.Descriptor instead.
+func (SendStatus) EnumDescriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{0}
+}
+
 // The type of a message in a node's log.
 type MessageKind int32
 
@@ -87,11 +144,11 @@ func (x MessageKind) String() string {
 }
 
 func (MessageKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[0].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[1].Descriptor()
 }
 
 func (MessageKind) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[0]
+	return &file_peerster_v1_node_proto_enumTypes[1]
 }
 
 func (x MessageKind) Number() protoreflect.EnumNumber {
@@ -100,7 +157,7 @@ func (x MessageKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MessageKind.Descriptor instead.
 func (MessageKind) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{0}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
 }
 
 // The reason why a node skipped rumors.
@@ -141,11 +198,11 @@ func (x GapReason) String() string {
 }
 
 func (GapReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[1].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[2].Descriptor()
 }
 
 func (GapReason) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[1]
+	return &file_peerster_v1_node_proto_enumTypes[2]
 }
 
 func (x GapReason) Number() protoreflect.EnumNumber {
@@ -154,7 +211,7 @@ func (x GapReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GapReason.Descriptor instead.
 func (GapReason) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
 }
 
 // The variant of the packet encoding that a peer uses.
@@ -198,11 +255,11 @@ func (x PeerDialect) String() string {
 }
 
 func (PeerDialect) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[2].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
 }
 
 func (PeerDialect) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[2]
+	return &file_peerster_v1_node_proto_enumTypes[3]
 }
 
 func (x PeerDialect) Number() protoreflect.EnumNumber {
@@ -211,7 +268,7 @@ func (x PeerDialect) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerDialect.Descriptor instead.
 func (PeerDialect) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{2}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
 }
 
 // Whether a peer responds. A node estimates this from its traffic, and polls only discovered peers that are silent.
@@ -259,11 +316,11 @@ func (x PeerReachability) String() string {
 }
 
 func (PeerReachability) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[3].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
 }
 
 func (PeerReachability) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[3]
+	return &file_peerster_v1_node_proto_enumTypes[4]
 }
 
 func (x PeerReachability) Number() protoreflect.EnumNumber {
@@ -272,7 +329,7 @@ func (x PeerReachability) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use PeerReachability.Descriptor instead.
 func (PeerReachability) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
 }
 
 // The durability guarantee that a node provides before it acknowledges a message.
@@ -313,11 +370,11 @@ func (x SyncMode) String() string {
 }
 
 func (SyncMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[4].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
 }
 
 func (SyncMode) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[4]
+	return &file_peerster_v1_node_proto_enumTypes[5]
 }
 
 func (x SyncMode) Number() protoreflect.EnumNumber {
@@ -326,7 +383,7 @@ func (x SyncMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SyncMode.Descriptor instead.
 func (SyncMode) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{4}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
 }
 
 // The state of a cluster member, as seen by one node.
@@ -371,11 +428,11 @@ func (x MemberState) String() string {
 }
 
 func (MemberState) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[5].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[6].Descriptor()
 }
 
 func (MemberState) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[5]
+	return &file_peerster_v1_node_proto_enumTypes[6]
 }
 
 func (x MemberState) Number() protoreflect.EnumNumber {
@@ -384,7 +441,7 @@ func (x MemberState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberState.Descriptor instead.
 func (MemberState) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{5}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
 }
 
 // The reason for a change to a cluster member.
@@ -448,11 +505,11 @@ func (x MemberChangeReason) String() string {
 }
 
 func (MemberChangeReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[6].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[7].Descriptor()
 }
 
 func (MemberChangeReason) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[6]
+	return &file_peerster_v1_node_proto_enumTypes[7]
 }
 
 func (x MemberChangeReason) Number() protoreflect.EnumNumber {
@@ -461,7 +518,7 @@ func (x MemberChangeReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberChangeReason.Descriptor instead.
 func (MemberChangeReason) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{6}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
 }
 
 // The reason why a file search ended.
@@ -505,11 +562,11 @@ func (x SearchEndReason) String() string {
 }
 
 func (SearchEndReason) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[7].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[8].Descriptor()
 }
 
 func (SearchEndReason) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[7]
+	return &file_peerster_v1_node_proto_enumTypes[8]
 }
 
 func (x SearchEndReason) Number() protoreflect.EnumNumber {
@@ -518,7 +575,7 @@ func (x SearchEndReason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SearchEndReason.Descriptor instead.
 func (SearchEndReason) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{7}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
 }
 
 // Experimental. The type of a protocol event in a node's trace.
@@ -655,11 +712,11 @@ func (x EventKind) String() string {
 }
 
 func (EventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_peerster_v1_node_proto_enumTypes[8].Descriptor()
+	return file_peerster_v1_node_proto_enumTypes[9].Descriptor()
 }
 
 func (EventKind) Type() protoreflect.EnumType {
-	return &file_peerster_v1_node_proto_enumTypes[8]
+	return &file_peerster_v1_node_proto_enumTypes[9]
 }
 
 func (x EventKind) Number() protoreflect.EnumNumber {
@@ -668,7 +725,7 @@ func (x EventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use EventKind.Descriptor instead.
 func (EventKind) EnumDescriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{9}
 }
 
 // Request message for NodeService.SendMessage.
@@ -704,7 +761,7 @@ func (EventKind) EnumDescriptor() ([]byte, []int) {
 //   - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
 //     because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
 //     Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message. For a private
-//     message, this node has restarted or given the message up, and this error, CLOSED and TIMED_OUT have the metadata
+//     message, this node has given the message up or has lost its status, and this error, CLOSED and TIMED_OUT have the metadata
 //     `destination` instead of `id`.
 //   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
 //   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
@@ -735,18 +792,19 @@ type SendMessageRequest struct {
 	// In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
 	// the call waits for that route until its deadline.
 	//
-	// The call waits for delivery only if `min_replicas` is 2. While the node runs, it keeps the message until the
-	// destination acknowledges it. In the course mode, it gives up after three attempts. While 256 private messages or
-	// 448 KiB are on their way to the destination, the call waits as for a full backlog. If as many are waiting for an
-	// unreachable destination, the call fails at once.
+	// The call waits for delivery only if `min_replicas` is 2. The node keeps the message until the destination
+	// acknowledges it, across restarts if the node has a data directory. The destination delivers this node's messages
+	// once and in order. In the course mode, there is no order, and the node gives up after three attempts. While 256
+	// private messages or 448 KiB are on their way to the destination, the call waits as for a full backlog. If as many
+	// are waiting for an unreachable destination, or 32 MiB for all of them, a call for that destination fails at once.
 	Destination string `protobuf:"bytes,2,opt,name=destination,proto3" json:"destination,omitempty"`
 	// Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
 	// destination returns the original response and does not publish the message again. The node keeps the last 4,096
 	// request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
 	// lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
-	// That does not apply to private messages. A wait for either copy succeeds once that copy has arrived. The hidden
-	// copy takes up a log offset, so clients see a jump in the offsets. With a `--retention-size` below 8 MiB, only one
-	// request ID per 2 KiB, and at least 64, survive a restart.
+	// For a private message, the limit is the last 4,096 messages from this node. A wait for either copy succeeds once
+	// that copy has arrived. The hidden copy of a rumor takes up a log offset, so clients see a jump in the offsets. With
+	// a `--retention-size` below 8 MiB, only one request ID per 2 KiB, and at least 64, survive a restart.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
 	// node and its direct peers. A peer counts once it has stored the message as its own sync mode specifies, or in
@@ -1563,7 +1621,10 @@ type NodeMessage struct {
 	Epoch *string `protobuf:"bytes,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	// True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
 	// and its `resume_token` marks the position that the watch has reached in the log.
-	BestEffort    bool `protobuf:"varint,14,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
+	BestEffort bool `protobuf:"varint,14,opt,name=best_effort,json=bestEffort,proto3" json:"best_effort,omitempty"`
+	// The status of a private message that this node has sent. Only ListMessages sets this field. It is absent in the
+	// course mode, and for messages that an earlier release has sent.
+	SendStatus    *SendStatus `protobuf:"varint,15,opt,name=send_status,json=sendStatus,proto3,enum=peerster.v1.SendStatus,oneof" json:"send_status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1712,6 +1773,13 @@ func (x *NodeMessage) GetBestEffort() bool {
 		return x.BestEffort
 	}
 	return false
+}
+
+func (x *NodeMessage) GetSendStatus() SendStatus {
+	if x != nil && x.SendStatus != nil {
+		return *x.SendStatus
+	}
+	return SendStatus_SEND_STATUS_UNSPECIFIED
 }
 
 type isNodeMessage_Payload interface {
@@ -3489,6 +3557,102 @@ func (*Heartbeat) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{30}
 }
 
+// Request message for NodeService.GiveUpMessages.
+//
+// Errors:
+//
+// - INVALID_ARGUMENT (INVALID_REQUEST): The destination is empty or is not a valid node name.
+type GiveUpMessagesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The name of the destination.
+	Destination   string `protobuf:"bytes,1,opt,name=destination,proto3" json:"destination,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GiveUpMessagesRequest) Reset() {
+	*x = GiveUpMessagesRequest{}
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GiveUpMessagesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GiveUpMessagesRequest) ProtoMessage() {}
+
+func (x *GiveUpMessagesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GiveUpMessagesRequest.ProtoReflect.Descriptor instead.
+func (*GiveUpMessagesRequest) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *GiveUpMessagesRequest) GetDestination() string {
+	if x != nil {
+		return x.Destination
+	}
+	return ""
+}
+
+// Response message for NodeService.GiveUpMessages.
+type GiveUpMessagesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of messages that were pending.
+	MessageCount  uint32 `protobuf:"varint,1,opt,name=message_count,json=messageCount,proto3" json:"message_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GiveUpMessagesResponse) Reset() {
+	*x = GiveUpMessagesResponse{}
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GiveUpMessagesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GiveUpMessagesResponse) ProtoMessage() {}
+
+func (x *GiveUpMessagesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GiveUpMessagesResponse.ProtoReflect.Descriptor instead.
+func (*GiveUpMessagesResponse) Descriptor() ([]byte, []int) {
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *GiveUpMessagesResponse) GetMessageCount() uint32 {
+	if x != nil {
+		return x.MessageCount
+	}
+	return 0
+}
+
 // Request message for NodeService.RemovePeer.
 //
 // Errors:
@@ -3504,7 +3668,7 @@ type RemovePeerRequest struct {
 
 func (x *RemovePeerRequest) Reset() {
 	*x = RemovePeerRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3516,7 +3680,7 @@ func (x *RemovePeerRequest) String() string {
 func (*RemovePeerRequest) ProtoMessage() {}
 
 func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[31]
+	mi := &file_peerster_v1_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3529,7 +3693,7 @@ func (x *RemovePeerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerRequest.ProtoReflect.Descriptor instead.
 func (*RemovePeerRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemovePeerRequest) GetAddress() string {
@@ -3548,7 +3712,7 @@ type RemovePeerResponse struct {
 
 func (x *RemovePeerResponse) Reset() {
 	*x = RemovePeerResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3560,7 +3724,7 @@ func (x *RemovePeerResponse) String() string {
 func (*RemovePeerResponse) ProtoMessage() {}
 
 func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[32]
+	mi := &file_peerster_v1_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3573,7 +3737,7 @@ func (x *RemovePeerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePeerResponse.ProtoReflect.Descriptor instead.
 func (*RemovePeerResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
 }
 
 // Request message for NodeService.ListPeers.
@@ -3590,7 +3754,7 @@ type ListPeersRequest struct {
 
 func (x *ListPeersRequest) Reset() {
 	*x = ListPeersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3602,7 +3766,7 @@ func (x *ListPeersRequest) String() string {
 func (*ListPeersRequest) ProtoMessage() {}
 
 func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[33]
+	mi := &file_peerster_v1_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3615,7 +3779,7 @@ func (x *ListPeersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersRequest.ProtoReflect.Descriptor instead.
 func (*ListPeersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListPeersRequest) GetPageSize() int32 {
@@ -3645,7 +3809,7 @@ type ListPeersResponse struct {
 
 func (x *ListPeersResponse) Reset() {
 	*x = ListPeersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3657,7 +3821,7 @@ func (x *ListPeersResponse) String() string {
 func (*ListPeersResponse) ProtoMessage() {}
 
 func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[34]
+	mi := &file_peerster_v1_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3670,7 +3834,7 @@ func (x *ListPeersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPeersResponse.ProtoReflect.Descriptor instead.
 func (*ListPeersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListPeersResponse) GetPeers() []*Peer {
@@ -3715,7 +3879,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3727,7 +3891,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[35]
+	mi := &file_peerster_v1_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3740,7 +3904,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Member) GetName() string {
@@ -3819,7 +3983,7 @@ type MemberFilter struct {
 
 func (x *MemberFilter) Reset() {
 	*x = MemberFilter{}
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3831,7 +3995,7 @@ func (x *MemberFilter) String() string {
 func (*MemberFilter) ProtoMessage() {}
 
 func (x *MemberFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[36]
+	mi := &file_peerster_v1_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3844,7 +4008,7 @@ func (x *MemberFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberFilter.ProtoReflect.Descriptor instead.
 func (*MemberFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *MemberFilter) GetStates() []MemberState {
@@ -3889,7 +4053,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3901,7 +4065,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[37]
+	mi := &file_peerster_v1_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,7 +4078,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListMembersRequest) GetPageSize() int32 {
@@ -3967,7 +4131,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3979,7 +4143,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[38]
+	mi := &file_peerster_v1_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3992,7 +4156,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -4030,7 +4194,7 @@ type WatchMembersRequest struct {
 
 func (x *WatchMembersRequest) Reset() {
 	*x = WatchMembersRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4042,7 +4206,7 @@ func (x *WatchMembersRequest) String() string {
 func (*WatchMembersRequest) ProtoMessage() {}
 
 func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[39]
+	mi := &file_peerster_v1_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4055,7 +4219,7 @@ func (x *WatchMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersRequest.ProtoReflect.Descriptor instead.
 func (*WatchMembersRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
 }
 
 // Response message for NodeService.WatchMembers.
@@ -4079,7 +4243,7 @@ type WatchMembersResponse struct {
 
 func (x *WatchMembersResponse) Reset() {
 	*x = WatchMembersResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4255,7 @@ func (x *WatchMembersResponse) String() string {
 func (*WatchMembersResponse) ProtoMessage() {}
 
 func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[40]
+	mi := &file_peerster_v1_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4268,7 @@ func (x *WatchMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchMembersResponse.ProtoReflect.Descriptor instead.
 func (*WatchMembersResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *WatchMembersResponse) GetEvent() isWatchMembersResponse_Event {
@@ -4195,7 +4359,7 @@ type MemberSnapshot struct {
 
 func (x *MemberSnapshot) Reset() {
 	*x = MemberSnapshot{}
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4371,7 @@ func (x *MemberSnapshot) String() string {
 func (*MemberSnapshot) ProtoMessage() {}
 
 func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[41]
+	mi := &file_peerster_v1_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4384,7 @@ func (x *MemberSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSnapshot.ProtoReflect.Descriptor instead.
 func (*MemberSnapshot) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *MemberSnapshot) GetMembers() []*Member {
@@ -4252,7 +4416,7 @@ type MemberChange struct {
 
 func (x *MemberChange) Reset() {
 	*x = MemberChange{}
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4264,7 +4428,7 @@ func (x *MemberChange) String() string {
 func (*MemberChange) ProtoMessage() {}
 
 func (x *MemberChange) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[42]
+	mi := &file_peerster_v1_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4277,7 +4441,7 @@ func (x *MemberChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberChange.ProtoReflect.Descriptor instead.
 func (*MemberChange) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MemberChange) GetMember() *Member {
@@ -4326,7 +4490,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4338,7 +4502,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[43]
+	mi := &file_peerster_v1_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4351,7 +4515,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -4380,7 +4544,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +4556,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[44]
+	mi := &file_peerster_v1_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +4569,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *JoinResponse) GetReachedAddresses() []string {
@@ -4436,7 +4600,7 @@ type UpdateTagsRequest struct {
 
 func (x *UpdateTagsRequest) Reset() {
 	*x = UpdateTagsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4448,7 +4612,7 @@ func (x *UpdateTagsRequest) String() string {
 func (*UpdateTagsRequest) ProtoMessage() {}
 
 func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[45]
+	mi := &file_peerster_v1_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4461,7 +4625,7 @@ func (x *UpdateTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTagsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *UpdateTagsRequest) GetTags() map[string]string {
@@ -4489,7 +4653,7 @@ type UpdateTagsResponse struct {
 
 func (x *UpdateTagsResponse) Reset() {
 	*x = UpdateTagsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4501,7 +4665,7 @@ func (x *UpdateTagsResponse) String() string {
 func (*UpdateTagsResponse) ProtoMessage() {}
 
 func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[46]
+	mi := &file_peerster_v1_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4514,7 +4678,7 @@ func (x *UpdateTagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTagsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTagsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *UpdateTagsResponse) GetTags() map[string]string {
@@ -4542,7 +4706,7 @@ type ForceLeaveRequest struct {
 
 func (x *ForceLeaveRequest) Reset() {
 	*x = ForceLeaveRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4554,7 +4718,7 @@ func (x *ForceLeaveRequest) String() string {
 func (*ForceLeaveRequest) ProtoMessage() {}
 
 func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[47]
+	mi := &file_peerster_v1_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4567,7 +4731,7 @@ func (x *ForceLeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveRequest.ProtoReflect.Descriptor instead.
 func (*ForceLeaveRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ForceLeaveRequest) GetName() string {
@@ -4586,7 +4750,7 @@ type ForceLeaveResponse struct {
 
 func (x *ForceLeaveResponse) Reset() {
 	*x = ForceLeaveResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4598,7 +4762,7 @@ func (x *ForceLeaveResponse) String() string {
 func (*ForceLeaveResponse) ProtoMessage() {}
 
 func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[48]
+	mi := &file_peerster_v1_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4611,7 +4775,7 @@ func (x *ForceLeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceLeaveResponse.ProtoReflect.Descriptor instead.
 func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
 }
 
 // Request message for NodeService.SearchFiles.
@@ -4642,7 +4806,7 @@ type SearchFilesRequest struct {
 
 func (x *SearchFilesRequest) Reset() {
 	*x = SearchFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4654,7 +4818,7 @@ func (x *SearchFilesRequest) String() string {
 func (*SearchFilesRequest) ProtoMessage() {}
 
 func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[49]
+	mi := &file_peerster_v1_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4667,7 +4831,7 @@ func (x *SearchFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesRequest.ProtoReflect.Descriptor instead.
 func (*SearchFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SearchFilesRequest) GetKeywords() []string {
@@ -4709,7 +4873,7 @@ type SearchFilesResponse struct {
 
 func (x *SearchFilesResponse) Reset() {
 	*x = SearchFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4721,7 +4885,7 @@ func (x *SearchFilesResponse) String() string {
 func (*SearchFilesResponse) ProtoMessage() {}
 
 func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[50]
+	mi := &file_peerster_v1_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4734,7 +4898,7 @@ func (x *SearchFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchFilesResponse.ProtoReflect.Descriptor instead.
 func (*SearchFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SearchFilesResponse) GetEvent() isSearchFilesResponse_Event {
@@ -4824,7 +4988,7 @@ type SearchStarted struct {
 
 func (x *SearchStarted) Reset() {
 	*x = SearchStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4836,7 +5000,7 @@ func (x *SearchStarted) String() string {
 func (*SearchStarted) ProtoMessage() {}
 
 func (x *SearchStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[51]
+	mi := &file_peerster_v1_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4849,7 +5013,7 @@ func (x *SearchStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchStarted.ProtoReflect.Descriptor instead.
 func (*SearchStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SearchStarted) GetSearchId() uint32 {
@@ -4878,7 +5042,7 @@ type SearchMatch struct {
 
 func (x *SearchMatch) Reset() {
 	*x = SearchMatch{}
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4890,7 +5054,7 @@ func (x *SearchMatch) String() string {
 func (*SearchMatch) ProtoMessage() {}
 
 func (x *SearchMatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[52]
+	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4903,7 +5067,7 @@ func (x *SearchMatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchMatch.ProtoReflect.Descriptor instead.
 func (*SearchMatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SearchMatch) GetFileName() string {
@@ -4955,7 +5119,7 @@ type SearchEnded struct {
 
 func (x *SearchEnded) Reset() {
 	*x = SearchEnded{}
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4967,7 +5131,7 @@ func (x *SearchEnded) String() string {
 func (*SearchEnded) ProtoMessage() {}
 
 func (x *SearchEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[53]
+	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4980,7 +5144,7 @@ func (x *SearchEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchEnded.ProtoReflect.Descriptor instead.
 func (*SearchEnded) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SearchEnded) GetReason() SearchEndReason {
@@ -5012,7 +5176,7 @@ type CancelSearchRequest struct {
 
 func (x *CancelSearchRequest) Reset() {
 	*x = CancelSearchRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5024,7 +5188,7 @@ func (x *CancelSearchRequest) String() string {
 func (*CancelSearchRequest) ProtoMessage() {}
 
 func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[54]
+	mi := &file_peerster_v1_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5037,7 +5201,7 @@ func (x *CancelSearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchRequest.ProtoReflect.Descriptor instead.
 func (*CancelSearchRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *CancelSearchRequest) GetSearchId() uint32 {
@@ -5056,7 +5220,7 @@ type CancelSearchResponse struct {
 
 func (x *CancelSearchResponse) Reset() {
 	*x = CancelSearchResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5068,7 +5232,7 @@ func (x *CancelSearchResponse) String() string {
 func (*CancelSearchResponse) ProtoMessage() {}
 
 func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[55]
+	mi := &file_peerster_v1_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5081,7 +5245,7 @@ func (x *CancelSearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelSearchResponse.ProtoReflect.Descriptor instead.
 func (*CancelSearchResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
 // Request message for NodeService.ListRoutes.
@@ -5098,7 +5262,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5110,7 +5274,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[56]
+	mi := &file_peerster_v1_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5123,7 +5287,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListRoutesRequest) GetPageSize() int32 {
@@ -5153,7 +5317,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5165,7 +5329,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[57]
+	mi := &file_peerster_v1_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5178,7 +5342,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -5208,7 +5372,7 @@ type AnnounceRouteRequest struct {
 
 func (x *AnnounceRouteRequest) Reset() {
 	*x = AnnounceRouteRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5384,7 @@ func (x *AnnounceRouteRequest) String() string {
 func (*AnnounceRouteRequest) ProtoMessage() {}
 
 func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[58]
+	mi := &file_peerster_v1_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5233,7 +5397,7 @@ func (x *AnnounceRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
 }
 
 // Response message for NodeService.AnnounceRoute.
@@ -5245,7 +5409,7 @@ type AnnounceRouteResponse struct {
 
 func (x *AnnounceRouteResponse) Reset() {
 	*x = AnnounceRouteResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5421,7 @@ func (x *AnnounceRouteResponse) String() string {
 func (*AnnounceRouteResponse) ProtoMessage() {}
 
 func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[59]
+	mi := &file_peerster_v1_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5434,7 @@ func (x *AnnounceRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRouteResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceRouteResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
 }
 
 // An entry in a node's routing table.
@@ -5290,7 +5454,7 @@ type Route struct {
 
 func (x *Route) Reset() {
 	*x = Route{}
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5302,7 +5466,7 @@ func (x *Route) String() string {
 func (*Route) ProtoMessage() {}
 
 func (x *Route) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[60]
+	mi := &file_peerster_v1_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5315,7 +5479,7 @@ func (x *Route) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Route.ProtoReflect.Descriptor instead.
 func (*Route) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Route) GetDestination() string {
@@ -5368,7 +5532,7 @@ type ShareFileRequest struct {
 
 func (x *ShareFileRequest) Reset() {
 	*x = ShareFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +5544,7 @@ func (x *ShareFileRequest) String() string {
 func (*ShareFileRequest) ProtoMessage() {}
 
 func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[61]
+	mi := &file_peerster_v1_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +5557,7 @@ func (x *ShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileRequest.ProtoReflect.Descriptor instead.
 func (*ShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ShareFileRequest) GetContent() isShareFileRequest_Content {
@@ -5468,7 +5632,7 @@ type ShareFileResponse struct {
 
 func (x *ShareFileResponse) Reset() {
 	*x = ShareFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5480,7 +5644,7 @@ func (x *ShareFileResponse) String() string {
 func (*ShareFileResponse) ProtoMessage() {}
 
 func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[62]
+	mi := &file_peerster_v1_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5493,7 +5657,7 @@ func (x *ShareFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFileResponse.ProtoReflect.Descriptor instead.
 func (*ShareFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ShareFileResponse) GetFile() *NodeFile {
@@ -5523,7 +5687,7 @@ type NodeFile struct {
 
 func (x *NodeFile) Reset() {
 	*x = NodeFile{}
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5535,7 +5699,7 @@ func (x *NodeFile) String() string {
 func (*NodeFile) ProtoMessage() {}
 
 func (x *NodeFile) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[63]
+	mi := &file_peerster_v1_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5548,7 +5712,7 @@ func (x *NodeFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFile.ProtoReflect.Descriptor instead.
 func (*NodeFile) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *NodeFile) GetName() string {
@@ -5600,7 +5764,7 @@ type ListFilesRequest struct {
 
 func (x *ListFilesRequest) Reset() {
 	*x = ListFilesRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5612,7 +5776,7 @@ func (x *ListFilesRequest) String() string {
 func (*ListFilesRequest) ProtoMessage() {}
 
 func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[64]
+	mi := &file_peerster_v1_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5625,7 +5789,7 @@ func (x *ListFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListFilesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListFilesRequest) GetPageSize() int32 {
@@ -5658,7 +5822,7 @@ type ListFilesResponse struct {
 
 func (x *ListFilesResponse) Reset() {
 	*x = ListFilesResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5670,7 +5834,7 @@ func (x *ListFilesResponse) String() string {
 func (*ListFilesResponse) ProtoMessage() {}
 
 func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[65]
+	mi := &file_peerster_v1_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5683,7 +5847,7 @@ func (x *ListFilesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFilesResponse.ProtoReflect.Descriptor instead.
 func (*ListFilesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListFilesResponse) GetFiles() []*NodeFile {
@@ -5720,7 +5884,7 @@ type RunningDownload struct {
 
 func (x *RunningDownload) Reset() {
 	*x = RunningDownload{}
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5732,7 +5896,7 @@ func (x *RunningDownload) String() string {
 func (*RunningDownload) ProtoMessage() {}
 
 func (x *RunningDownload) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[66]
+	mi := &file_peerster_v1_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5745,7 +5909,7 @@ func (x *RunningDownload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunningDownload.ProtoReflect.Descriptor instead.
 func (*RunningDownload) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RunningDownload) GetName() string {
@@ -5798,7 +5962,7 @@ type DownloadFileRequest struct {
 
 func (x *DownloadFileRequest) Reset() {
 	*x = DownloadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5810,7 +5974,7 @@ func (x *DownloadFileRequest) String() string {
 func (*DownloadFileRequest) ProtoMessage() {}
 
 func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[67]
+	mi := &file_peerster_v1_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5823,7 +5987,7 @@ func (x *DownloadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileRequest.ProtoReflect.Descriptor instead.
 func (*DownloadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *DownloadFileRequest) GetMetahash() string {
@@ -5865,7 +6029,7 @@ type DownloadFileResponse struct {
 
 func (x *DownloadFileResponse) Reset() {
 	*x = DownloadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +6041,7 @@ func (x *DownloadFileResponse) String() string {
 func (*DownloadFileResponse) ProtoMessage() {}
 
 func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[68]
+	mi := &file_peerster_v1_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +6054,7 @@ func (x *DownloadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadFileResponse.ProtoReflect.Descriptor instead.
 func (*DownloadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DownloadFileResponse) GetEvent() isDownloadFileResponse_Event {
@@ -5979,7 +6143,7 @@ type DownloadStarted struct {
 
 func (x *DownloadStarted) Reset() {
 	*x = DownloadStarted{}
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5991,7 +6155,7 @@ func (x *DownloadStarted) String() string {
 func (*DownloadStarted) ProtoMessage() {}
 
 func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[69]
+	mi := &file_peerster_v1_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6004,7 +6168,7 @@ func (x *DownloadStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadStarted.ProtoReflect.Descriptor instead.
 func (*DownloadStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *DownloadStarted) GetName() string {
@@ -6033,7 +6197,7 @@ type DownloadProgress struct {
 
 func (x *DownloadProgress) Reset() {
 	*x = DownloadProgress{}
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6045,7 +6209,7 @@ func (x *DownloadProgress) String() string {
 func (*DownloadProgress) ProtoMessage() {}
 
 func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[70]
+	mi := &file_peerster_v1_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6058,7 +6222,7 @@ func (x *DownloadProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadProgress.ProtoReflect.Descriptor instead.
 func (*DownloadProgress) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DownloadProgress) GetStoredChunkCount() uint64 {
@@ -6111,7 +6275,7 @@ type DownloadSource struct {
 
 func (x *DownloadSource) Reset() {
 	*x = DownloadSource{}
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6123,7 +6287,7 @@ func (x *DownloadSource) String() string {
 func (*DownloadSource) ProtoMessage() {}
 
 func (x *DownloadSource) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[71]
+	mi := &file_peerster_v1_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6136,7 +6300,7 @@ func (x *DownloadSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadSource.ProtoReflect.Descriptor instead.
 func (*DownloadSource) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DownloadSource) GetName() string {
@@ -6176,7 +6340,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6188,7 +6352,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[72]
+	mi := &file_peerster_v1_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6201,7 +6365,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ReadFileRequest) GetMetahash() string {
@@ -6222,7 +6386,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6234,7 +6398,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[73]
+	mi := &file_peerster_v1_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6247,7 +6411,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -6272,7 +6436,7 @@ type CancelDownloadRequest struct {
 
 func (x *CancelDownloadRequest) Reset() {
 	*x = CancelDownloadRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6284,7 +6448,7 @@ func (x *CancelDownloadRequest) String() string {
 func (*CancelDownloadRequest) ProtoMessage() {}
 
 func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[74]
+	mi := &file_peerster_v1_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6297,7 +6461,7 @@ func (x *CancelDownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadRequest.ProtoReflect.Descriptor instead.
 func (*CancelDownloadRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CancelDownloadRequest) GetMetahash() string {
@@ -6316,7 +6480,7 @@ type CancelDownloadResponse struct {
 
 func (x *CancelDownloadResponse) Reset() {
 	*x = CancelDownloadResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6328,7 +6492,7 @@ func (x *CancelDownloadResponse) String() string {
 func (*CancelDownloadResponse) ProtoMessage() {}
 
 func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[75]
+	mi := &file_peerster_v1_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6341,7 +6505,7 @@ func (x *CancelDownloadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelDownloadResponse.ProtoReflect.Descriptor instead.
 func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
 }
 
 // Request message for NodeService.DeleteFile.
@@ -6363,7 +6527,7 @@ type DeleteFileRequest struct {
 
 func (x *DeleteFileRequest) Reset() {
 	*x = DeleteFileRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6375,7 +6539,7 @@ func (x *DeleteFileRequest) String() string {
 func (*DeleteFileRequest) ProtoMessage() {}
 
 func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[76]
+	mi := &file_peerster_v1_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6388,7 +6552,7 @@ func (x *DeleteFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFileRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DeleteFileRequest) GetMetahash() string {
@@ -6414,7 +6578,7 @@ type DeleteFileResponse struct {
 
 func (x *DeleteFileResponse) Reset() {
 	*x = DeleteFileResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6426,7 +6590,7 @@ func (x *DeleteFileResponse) String() string {
 func (*DeleteFileResponse) ProtoMessage() {}
 
 func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[77]
+	mi := &file_peerster_v1_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6439,7 +6603,7 @@ func (x *DeleteFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFileResponse.ProtoReflect.Descriptor instead.
 func (*DeleteFileResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
 }
 
 // Request message for NodeService.GetVersionVector.
@@ -6451,7 +6615,7 @@ type GetVersionVectorRequest struct {
 
 func (x *GetVersionVectorRequest) Reset() {
 	*x = GetVersionVectorRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6463,7 +6627,7 @@ func (x *GetVersionVectorRequest) String() string {
 func (*GetVersionVectorRequest) ProtoMessage() {}
 
 func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[78]
+	mi := &file_peerster_v1_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6476,7 +6640,7 @@ func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
 }
 
 // Response message for NodeService.GetVersionVector.
@@ -6490,7 +6654,7 @@ type GetVersionVectorResponse struct {
 
 func (x *GetVersionVectorResponse) Reset() {
 	*x = GetVersionVectorResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6502,7 +6666,7 @@ func (x *GetVersionVectorResponse) String() string {
 func (*GetVersionVectorResponse) ProtoMessage() {}
 
 func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[79]
+	mi := &file_peerster_v1_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6515,7 +6679,7 @@ func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
 func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6563,7 +6727,7 @@ type AwaitRumorsRequest struct {
 
 func (x *AwaitRumorsRequest) Reset() {
 	*x = AwaitRumorsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6575,7 +6739,7 @@ func (x *AwaitRumorsRequest) String() string {
 func (*AwaitRumorsRequest) ProtoMessage() {}
 
 func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[80]
+	mi := &file_peerster_v1_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6588,7 +6752,7 @@ func (x *AwaitRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsRequest.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
@@ -6623,7 +6787,7 @@ type AwaitRumorsResponse struct {
 
 func (x *AwaitRumorsResponse) Reset() {
 	*x = AwaitRumorsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6635,7 +6799,7 @@ func (x *AwaitRumorsResponse) String() string {
 func (*AwaitRumorsResponse) ProtoMessage() {}
 
 func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[81]
+	mi := &file_peerster_v1_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6648,7 +6812,7 @@ func (x *AwaitRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitRumorsResponse.ProtoReflect.Descriptor instead.
 func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
@@ -6674,7 +6838,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6686,7 +6850,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[82]
+	mi := &file_peerster_v1_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6699,7 +6863,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *WatchEventsRequest) GetKinds() []EventKind {
@@ -6727,7 +6891,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6739,7 +6903,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[83]
+	mi := &file_peerster_v1_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6752,7 +6916,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
@@ -6895,7 +7059,7 @@ type TraceEvent struct {
 
 func (x *TraceEvent) Reset() {
 	*x = TraceEvent{}
-	mi := &file_peerster_v1_node_proto_msgTypes[84]
+	mi := &file_peerster_v1_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6907,7 +7071,7 @@ func (x *TraceEvent) String() string {
 func (*TraceEvent) ProtoMessage() {}
 
 func (x *TraceEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[84]
+	mi := &file_peerster_v1_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6920,7 +7084,7 @@ func (x *TraceEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceEvent.ProtoReflect.Descriptor instead.
 func (*TraceEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *TraceEvent) GetKind() EventKind {
@@ -7139,7 +7303,7 @@ type ShutdownRequest struct {
 
 func (x *ShutdownRequest) Reset() {
 	*x = ShutdownRequest{}
-	mi := &file_peerster_v1_node_proto_msgTypes[85]
+	mi := &file_peerster_v1_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7151,7 +7315,7 @@ func (x *ShutdownRequest) String() string {
 func (*ShutdownRequest) ProtoMessage() {}
 
 func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[85]
+	mi := &file_peerster_v1_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7164,14 +7328,14 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{87}
 }
 
 // Response message for NodeService.Shutdown.
 type ShutdownResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A warning if the node has stopped with messages that may be lost, for example private messages that were parked for
-	// an unreachable destination. Clients should show these notes to the user.
+	// A warning if the node has stopped with messages that may be lost, for example private messages to an unreachable
+	// destination that are not on its disk. Clients should show these notes to the user.
 	Notes         []string `protobuf:"bytes,1,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -7179,7 +7343,7 @@ type ShutdownResponse struct {
 
 func (x *ShutdownResponse) Reset() {
 	*x = ShutdownResponse{}
-	mi := &file_peerster_v1_node_proto_msgTypes[86]
+	mi := &file_peerster_v1_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7191,7 +7355,7 @@ func (x *ShutdownResponse) String() string {
 func (*ShutdownResponse) ProtoMessage() {}
 
 func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1_node_proto_msgTypes[86]
+	mi := &file_peerster_v1_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7204,7 +7368,7 @@ func (x *ShutdownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShutdownResponse.ProtoReflect.Descriptor instead.
 func (*ShutdownResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1_node_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ShutdownResponse) GetNotes() []string {
@@ -7275,7 +7439,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x124\n" +
 	"\tcaught_up\x18\x05 \x01(\v2\x15.peerster.v1.CaughtUpH\x00R\bcaughtUp\x12!\n" +
 	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
-	"\x05event\"\xed\x03\n" +
+	"\x05event\"\xbc\x04\n" +
 	"\vNodeMessage\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
@@ -7294,9 +7458,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	" \x01(\tR\x04node\x12\x19\n" +
 	"\x05epoch\x18\v \x01(\tH\x01R\x05epoch\x88\x01\x01\x12\x1f\n" +
 	"\vbest_effort\x18\x0e \x01(\bR\n" +
-	"bestEffortB\t\n" +
+	"bestEffort\x12=\n" +
+	"\vsend_status\x18\x0f \x01(\x0e2\x17.peerster.v1.SendStatusH\x02R\n" +
+	"sendStatus\x88\x01\x01B\t\n" +
 	"\apayloadB\b\n" +
-	"\x06_epoch\"i\n" +
+	"\x06_epochB\x0e\n" +
+	"\f_send_status\"i\n" +
 	"\x03Gap\x12\x19\n" +
 	"\bfirst_id\x18\x01 \x01(\rR\afirstId\x12\x17\n" +
 	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12.\n" +
@@ -7437,7 +7604,11 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x05epoch\x18\n" +
 	" \x01(\tH\x00R\x05epoch\x88\x01\x01B\b\n" +
 	"\x06_epoch\"\v\n" +
-	"\tHeartbeat\"-\n" +
+	"\tHeartbeat\"9\n" +
+	"\x15GiveUpMessagesRequest\x12 \n" +
+	"\vdestination\x18\x01 \x01(\tR\vdestination\"=\n" +
+	"\x16GiveUpMessagesResponse\x12#\n" +
+	"\rmessage_count\x18\x01 \x01(\rR\fmessageCount\"-\n" +
 	"\x11RemovePeerRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"\x14\n" +
 	"\x12RemovePeerResponse\"N\n" +
@@ -7665,7 +7836,13 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x06_epoch\"\x11\n" +
 	"\x0fShutdownRequest\"(\n" +
 	"\x10ShutdownResponse\x12\x14\n" +
-	"\x05notes\x18\x01 \x03(\tR\x05notes*\xc0\x01\n" +
+	"\x05notes\x18\x01 \x03(\tR\x05notes*z\n" +
+	"\n" +
+	"SendStatus\x12\x1b\n" +
+	"\x17SEND_STATUS_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13SEND_STATUS_PENDING\x10\x01\x12\x1c\n" +
+	"\x18SEND_STATUS_ACKNOWLEDGED\x10\x02\x12\x18\n" +
+	"\x14SEND_STATUS_GIVEN_UP\x10\x03*\xc0\x01\n" +
 	"\vMessageKind\x12\x1c\n" +
 	"\x18MESSAGE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12MESSAGE_KIND_RUMOR\x10\x01\x12\x17\n" +
@@ -7739,14 +7916,15 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x17EVENT_KIND_ROUTE_REPAIR\x10\x17\x12\x12\n" +
 	"\x0eEVENT_KIND_GAP\x10\x18\x12\x15\n" +
 	"\x11EVENT_KIND_MEMBER\x10\x19\x12\x1b\n" +
-	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\x9d\x11\n" +
+	"\x17EVENT_KIND_JOIN_REFUSED\x10\x1a2\xf8\x11\n" +
 	"\vNodeService\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12S\n" +
 	"\fListMessages\x12 .peerster.v1.ListMessagesRequest\x1a!.peerster.v1.ListMessagesResponse\x12D\n" +
 	"\aAddPeer\x12\x1b.peerster.v1.AddPeerRequest\x1a\x1c.peerster.v1.AddPeerResponse\x12R\n" +
 	"\vWatchRumors\x12\x1f.peerster.v1.WatchRumorsRequest\x1a .peerster.v1.WatchRumorsResponse0\x01\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12b\n" +
-	"\x11BatchSendMessages\x12%.peerster.v1.BatchSendMessagesRequest\x1a&.peerster.v1.BatchSendMessagesResponse\x12M\n" +
+	"\x11BatchSendMessages\x12%.peerster.v1.BatchSendMessagesRequest\x1a&.peerster.v1.BatchSendMessagesResponse\x12Y\n" +
+	"\x0eGiveUpMessages\x12\".peerster.v1.GiveUpMessagesRequest\x1a#.peerster.v1.GiveUpMessagesResponse\x12M\n" +
 	"\n" +
 	"RemovePeer\x12\x1e.peerster.v1.RemovePeerRequest\x1a\x1f.peerster.v1.RemovePeerResponse\x12J\n" +
 	"\tListPeers\x12\x1d.peerster.v1.ListPeersRequest\x1a\x1e.peerster.v1.ListPeersResponse\x12P\n" +
@@ -7787,258 +7965,264 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 	return file_peerster_v1_node_proto_rawDescData
 }
 
-var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
+var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
 var file_peerster_v1_node_proto_goTypes = []any{
-	(MessageKind)(0),                   // 0: peerster.v1.MessageKind
-	(GapReason)(0),                     // 1: peerster.v1.GapReason
-	(PeerDialect)(0),                   // 2: peerster.v1.PeerDialect
-	(PeerReachability)(0),              // 3: peerster.v1.PeerReachability
-	(SyncMode)(0),                      // 4: peerster.v1.SyncMode
-	(MemberState)(0),                   // 5: peerster.v1.MemberState
-	(MemberChangeReason)(0),            // 6: peerster.v1.MemberChangeReason
-	(SearchEndReason)(0),               // 7: peerster.v1.SearchEndReason
-	(EventKind)(0),                     // 8: peerster.v1.EventKind
-	(*SendMessageRequest)(nil),         // 9: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),        // 10: peerster.v1.SendMessageResponse
-	(*ListMessagesRequest)(nil),        // 11: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),       // 12: peerster.v1.ListMessagesResponse
-	(*AddPeerRequest)(nil),             // 13: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),            // 14: peerster.v1.AddPeerResponse
-	(*WatchRumorsRequest)(nil),         // 15: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),        // 16: peerster.v1.WatchRumorsResponse
-	(*NodeMessage)(nil),                // 17: peerster.v1.NodeMessage
-	(*Gap)(nil),                        // 18: peerster.v1.Gap
-	(*MessageFilter)(nil),              // 19: peerster.v1.MessageFilter
-	(*Peer)(nil),                       // 20: peerster.v1.Peer
-	(*Subscribed)(nil),                 // 21: peerster.v1.Subscribed
-	(*MessageBatch)(nil),               // 22: peerster.v1.MessageBatch
-	(*WatchProgress)(nil),              // 23: peerster.v1.WatchProgress
-	(*CaughtUp)(nil),                   // 24: peerster.v1.CaughtUp
-	(*VersionVectorEntry)(nil),         // 25: peerster.v1.VersionVectorEntry
-	(*PacketCount)(nil),                // 26: peerster.v1.PacketCount
-	(*DropCount)(nil),                  // 27: peerster.v1.DropCount
-	(*Counters)(nil),                   // 28: peerster.v1.Counters
-	(*Setting)(nil),                    // 29: peerster.v1.Setting
-	(*GetNodeRequest)(nil),             // 30: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),            // 31: peerster.v1.GetNodeResponse
-	(*Node)(nil),                       // 32: peerster.v1.Node
-	(*UnconfirmedPrivateMessages)(nil), // 33: peerster.v1.UnconfirmedPrivateMessages
-	(*MembershipSummary)(nil),          // 34: peerster.v1.MembershipSummary
-	(*ReplicationStall)(nil),           // 35: peerster.v1.ReplicationStall
-	(*NodeStorage)(nil),                // 36: peerster.v1.NodeStorage
-	(*BatchSendMessagesRequest)(nil),   // 37: peerster.v1.BatchSendMessagesRequest
-	(*BatchSendMessagesResponse)(nil),  // 38: peerster.v1.BatchSendMessagesResponse
-	(*Heartbeat)(nil),                  // 39: peerster.v1.Heartbeat
-	(*RemovePeerRequest)(nil),          // 40: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),         // 41: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),           // 42: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),          // 43: peerster.v1.ListPeersResponse
-	(*Member)(nil),                     // 44: peerster.v1.Member
-	(*MemberFilter)(nil),               // 45: peerster.v1.MemberFilter
-	(*ListMembersRequest)(nil),         // 46: peerster.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),        // 47: peerster.v1.ListMembersResponse
-	(*WatchMembersRequest)(nil),        // 48: peerster.v1.WatchMembersRequest
-	(*WatchMembersResponse)(nil),       // 49: peerster.v1.WatchMembersResponse
-	(*MemberSnapshot)(nil),             // 50: peerster.v1.MemberSnapshot
-	(*MemberChange)(nil),               // 51: peerster.v1.MemberChange
-	(*JoinRequest)(nil),                // 52: peerster.v1.JoinRequest
-	(*JoinResponse)(nil),               // 53: peerster.v1.JoinResponse
-	(*UpdateTagsRequest)(nil),          // 54: peerster.v1.UpdateTagsRequest
-	(*UpdateTagsResponse)(nil),         // 55: peerster.v1.UpdateTagsResponse
-	(*ForceLeaveRequest)(nil),          // 56: peerster.v1.ForceLeaveRequest
-	(*ForceLeaveResponse)(nil),         // 57: peerster.v1.ForceLeaveResponse
-	(*SearchFilesRequest)(nil),         // 58: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),        // 59: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),              // 60: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),                // 61: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),                // 62: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),        // 63: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),       // 64: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),          // 65: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),         // 66: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),       // 67: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),      // 68: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                      // 69: peerster.v1.Route
-	(*ShareFileRequest)(nil),           // 70: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),          // 71: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),                   // 72: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),           // 73: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),          // 74: peerster.v1.ListFilesResponse
-	(*RunningDownload)(nil),            // 75: peerster.v1.RunningDownload
-	(*DownloadFileRequest)(nil),        // 76: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),       // 77: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),            // 78: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),           // 79: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),             // 80: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),            // 81: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),           // 82: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),      // 83: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil),     // 84: peerster.v1.CancelDownloadResponse
-	(*DeleteFileRequest)(nil),          // 85: peerster.v1.DeleteFileRequest
-	(*DeleteFileResponse)(nil),         // 86: peerster.v1.DeleteFileResponse
-	(*GetVersionVectorRequest)(nil),    // 87: peerster.v1.GetVersionVectorRequest
-	(*GetVersionVectorResponse)(nil),   // 88: peerster.v1.GetVersionVectorResponse
-	(*AwaitRumorsRequest)(nil),         // 89: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),        // 90: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),         // 91: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),        // 92: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),                 // 93: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),            // 94: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),           // 95: peerster.v1.ShutdownResponse
-	nil,                                // 96: peerster.v1.MembershipSummary.TagsEntry
-	nil,                                // 97: peerster.v1.Member.TagsEntry
-	nil,                                // 98: peerster.v1.MemberFilter.TagsEntry
-	nil,                                // 99: peerster.v1.UpdateTagsRequest.TagsEntry
-	nil,                                // 100: peerster.v1.UpdateTagsResponse.TagsEntry
-	(*durationpb.Duration)(nil),        // 101: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 102: google.protobuf.Timestamp
+	(SendStatus)(0),                    // 0: peerster.v1.SendStatus
+	(MessageKind)(0),                   // 1: peerster.v1.MessageKind
+	(GapReason)(0),                     // 2: peerster.v1.GapReason
+	(PeerDialect)(0),                   // 3: peerster.v1.PeerDialect
+	(PeerReachability)(0),              // 4: peerster.v1.PeerReachability
+	(SyncMode)(0),                      // 5: peerster.v1.SyncMode
+	(MemberState)(0),                   // 6: peerster.v1.MemberState
+	(MemberChangeReason)(0),            // 7: peerster.v1.MemberChangeReason
+	(SearchEndReason)(0),               // 8: peerster.v1.SearchEndReason
+	(EventKind)(0),                     // 9: peerster.v1.EventKind
+	(*SendMessageRequest)(nil),         // 10: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),        // 11: peerster.v1.SendMessageResponse
+	(*ListMessagesRequest)(nil),        // 12: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),       // 13: peerster.v1.ListMessagesResponse
+	(*AddPeerRequest)(nil),             // 14: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),            // 15: peerster.v1.AddPeerResponse
+	(*WatchRumorsRequest)(nil),         // 16: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),        // 17: peerster.v1.WatchRumorsResponse
+	(*NodeMessage)(nil),                // 18: peerster.v1.NodeMessage
+	(*Gap)(nil),                        // 19: peerster.v1.Gap
+	(*MessageFilter)(nil),              // 20: peerster.v1.MessageFilter
+	(*Peer)(nil),                       // 21: peerster.v1.Peer
+	(*Subscribed)(nil),                 // 22: peerster.v1.Subscribed
+	(*MessageBatch)(nil),               // 23: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),              // 24: peerster.v1.WatchProgress
+	(*CaughtUp)(nil),                   // 25: peerster.v1.CaughtUp
+	(*VersionVectorEntry)(nil),         // 26: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),                // 27: peerster.v1.PacketCount
+	(*DropCount)(nil),                  // 28: peerster.v1.DropCount
+	(*Counters)(nil),                   // 29: peerster.v1.Counters
+	(*Setting)(nil),                    // 30: peerster.v1.Setting
+	(*GetNodeRequest)(nil),             // 31: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),            // 32: peerster.v1.GetNodeResponse
+	(*Node)(nil),                       // 33: peerster.v1.Node
+	(*UnconfirmedPrivateMessages)(nil), // 34: peerster.v1.UnconfirmedPrivateMessages
+	(*MembershipSummary)(nil),          // 35: peerster.v1.MembershipSummary
+	(*ReplicationStall)(nil),           // 36: peerster.v1.ReplicationStall
+	(*NodeStorage)(nil),                // 37: peerster.v1.NodeStorage
+	(*BatchSendMessagesRequest)(nil),   // 38: peerster.v1.BatchSendMessagesRequest
+	(*BatchSendMessagesResponse)(nil),  // 39: peerster.v1.BatchSendMessagesResponse
+	(*Heartbeat)(nil),                  // 40: peerster.v1.Heartbeat
+	(*GiveUpMessagesRequest)(nil),      // 41: peerster.v1.GiveUpMessagesRequest
+	(*GiveUpMessagesResponse)(nil),     // 42: peerster.v1.GiveUpMessagesResponse
+	(*RemovePeerRequest)(nil),          // 43: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),         // 44: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),           // 45: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),          // 46: peerster.v1.ListPeersResponse
+	(*Member)(nil),                     // 47: peerster.v1.Member
+	(*MemberFilter)(nil),               // 48: peerster.v1.MemberFilter
+	(*ListMembersRequest)(nil),         // 49: peerster.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),        // 50: peerster.v1.ListMembersResponse
+	(*WatchMembersRequest)(nil),        // 51: peerster.v1.WatchMembersRequest
+	(*WatchMembersResponse)(nil),       // 52: peerster.v1.WatchMembersResponse
+	(*MemberSnapshot)(nil),             // 53: peerster.v1.MemberSnapshot
+	(*MemberChange)(nil),               // 54: peerster.v1.MemberChange
+	(*JoinRequest)(nil),                // 55: peerster.v1.JoinRequest
+	(*JoinResponse)(nil),               // 56: peerster.v1.JoinResponse
+	(*UpdateTagsRequest)(nil),          // 57: peerster.v1.UpdateTagsRequest
+	(*UpdateTagsResponse)(nil),         // 58: peerster.v1.UpdateTagsResponse
+	(*ForceLeaveRequest)(nil),          // 59: peerster.v1.ForceLeaveRequest
+	(*ForceLeaveResponse)(nil),         // 60: peerster.v1.ForceLeaveResponse
+	(*SearchFilesRequest)(nil),         // 61: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),        // 62: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),              // 63: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),                // 64: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),                // 65: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),        // 66: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),       // 67: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),          // 68: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),         // 69: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),       // 70: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),      // 71: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                      // 72: peerster.v1.Route
+	(*ShareFileRequest)(nil),           // 73: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),          // 74: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                   // 75: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),           // 76: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),          // 77: peerster.v1.ListFilesResponse
+	(*RunningDownload)(nil),            // 78: peerster.v1.RunningDownload
+	(*DownloadFileRequest)(nil),        // 79: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),       // 80: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),            // 81: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),           // 82: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),             // 83: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),            // 84: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),           // 85: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),      // 86: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),     // 87: peerster.v1.CancelDownloadResponse
+	(*DeleteFileRequest)(nil),          // 88: peerster.v1.DeleteFileRequest
+	(*DeleteFileResponse)(nil),         // 89: peerster.v1.DeleteFileResponse
+	(*GetVersionVectorRequest)(nil),    // 90: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil),   // 91: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),         // 92: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),        // 93: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),         // 94: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),        // 95: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),                 // 96: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),            // 97: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),           // 98: peerster.v1.ShutdownResponse
+	nil,                                // 99: peerster.v1.MembershipSummary.TagsEntry
+	nil,                                // 100: peerster.v1.Member.TagsEntry
+	nil,                                // 101: peerster.v1.MemberFilter.TagsEntry
+	nil,                                // 102: peerster.v1.UpdateTagsRequest.TagsEntry
+	nil,                                // 103: peerster.v1.UpdateTagsResponse.TagsEntry
+	(*durationpb.Duration)(nil),        // 104: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),      // 105: google.protobuf.Timestamp
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
-	101, // 0: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
-	19,  // 1: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	101, // 2: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
-	17,  // 3: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
-	20,  // 4: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
-	19,  // 5: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
-	101, // 6: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
-	21,  // 7: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	22,  // 8: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
-	23,  // 9: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	24,  // 10: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
-	0,   // 11: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
-	18,  // 12: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
-	102, // 13: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
-	1,   // 14: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
-	0,   // 15: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
-	102, // 16: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
-	2,   // 17: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
-	3,   // 18: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
-	25,  // 19: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	17,  // 20: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
-	101, // 21: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
-	26,  // 22: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
-	27,  // 23: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
-	32,  // 24: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
-	29,  // 25: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
-	102, // 26: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
-	28,  // 27: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
-	36,  // 28: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
-	35,  // 29: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
-	34,  // 30: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
-	102, // 31: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
-	33,  // 32: peerster.v1.Node.unconfirmed_private_messages:type_name -> peerster.v1.UnconfirmedPrivateMessages
-	96,  // 33: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
-	101, // 34: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
-	4,   // 35: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
-	101, // 36: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
-	20,  // 37: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
-	5,   // 38: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
-	6,   // 39: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
-	102, // 40: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
-	97,  // 41: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
-	5,   // 42: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
-	98,  // 43: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
-	45,  // 44: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
-	101, // 45: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
-	44,  // 46: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
-	50,  // 47: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
-	51,  // 48: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
-	39,  // 49: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	44,  // 50: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
-	44,  // 51: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
-	6,   // 52: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
-	102, // 53: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
-	101, // 54: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
-	99,  // 55: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
-	100, // 56: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
-	60,  // 57: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
-	61,  // 58: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
-	62,  // 59: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
-	39,  // 60: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	7,   // 61: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
-	69,  // 62: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
-	72,  // 63: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
-	72,  // 64: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
-	75,  // 65: peerster.v1.ListFilesResponse.downloads:type_name -> peerster.v1.RunningDownload
-	78,  // 66: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
-	79,  // 67: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
-	72,  // 68: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
-	39,  // 69: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	80,  // 70: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	25,  // 71: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	25,  // 72: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	101, // 73: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	25,  // 74: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	8,   // 75: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
-	21,  // 76: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	93,  // 77: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
-	39,  // 78: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	8,   // 79: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
-	102, // 80: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	18,  // 81: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
-	25,  // 82: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	61,  // 83: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
-	7,   // 84: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
-	9,   // 85: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
-	11,  // 86: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
-	13,  // 87: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
-	15,  // 88: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
-	30,  // 89: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
-	37,  // 90: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
-	40,  // 91: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
-	42,  // 92: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
-	46,  // 93: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
-	48,  // 94: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
-	52,  // 95: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
-	54,  // 96: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
-	56,  // 97: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
-	58,  // 98: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
-	63,  // 99: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
-	65,  // 100: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
-	67,  // 101: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
-	70,  // 102: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
-	73,  // 103: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
-	76,  // 104: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
-	81,  // 105: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
-	83,  // 106: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	85,  // 107: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
-	87,  // 108: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
-	89,  // 109: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
-	91,  // 110: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
-	94,  // 111: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
-	10,  // 112: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
-	12,  // 113: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
-	14,  // 114: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
-	16,  // 115: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
-	31,  // 116: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
-	38,  // 117: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
-	41,  // 118: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
-	43,  // 119: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
-	47,  // 120: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
-	49,  // 121: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
-	53,  // 122: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
-	55,  // 123: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
-	57,  // 124: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
-	59,  // 125: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
-	64,  // 126: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
-	66,  // 127: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
-	68,  // 128: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
-	71,  // 129: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
-	74,  // 130: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
-	77,  // 131: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
-	82,  // 132: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
-	84,  // 133: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	86,  // 134: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
-	88,  // 135: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
-	90,  // 136: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
-	92,  // 137: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
-	95,  // 138: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
-	112, // [112:139] is the sub-list for method output_type
-	85,  // [85:112] is the sub-list for method input_type
-	85,  // [85:85] is the sub-list for extension type_name
-	85,  // [85:85] is the sub-list for extension extendee
-	0,   // [0:85] is the sub-list for field type_name
+	104, // 0: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
+	20,  // 1: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
+	104, // 2: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
+	18,  // 3: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
+	21,  // 4: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
+	20,  // 5: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
+	104, // 6: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
+	22,  // 7: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	23,  // 8: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
+	24,  // 9: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
+	25,  // 10: peerster.v1.WatchRumorsResponse.caught_up:type_name -> peerster.v1.CaughtUp
+	1,   // 11: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
+	19,  // 12: peerster.v1.NodeMessage.gap:type_name -> peerster.v1.Gap
+	105, // 13: peerster.v1.NodeMessage.accept_time:type_name -> google.protobuf.Timestamp
+	0,   // 14: peerster.v1.NodeMessage.send_status:type_name -> peerster.v1.SendStatus
+	2,   // 15: peerster.v1.Gap.reason:type_name -> peerster.v1.GapReason
+	1,   // 16: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
+	105, // 17: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
+	3,   // 18: peerster.v1.Peer.dialect:type_name -> peerster.v1.PeerDialect
+	4,   // 19: peerster.v1.Peer.reachability:type_name -> peerster.v1.PeerReachability
+	26,  // 20: peerster.v1.Subscribed.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	18,  // 21: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
+	104, // 22: peerster.v1.WatchProgress.stall_duration:type_name -> google.protobuf.Duration
+	27,  // 23: peerster.v1.Counters.packets:type_name -> peerster.v1.PacketCount
+	28,  // 24: peerster.v1.Counters.drops:type_name -> peerster.v1.DropCount
+	33,  // 25: peerster.v1.GetNodeResponse.node:type_name -> peerster.v1.Node
+	30,  // 26: peerster.v1.Node.settings:type_name -> peerster.v1.Setting
+	105, // 27: peerster.v1.Node.start_time:type_name -> google.protobuf.Timestamp
+	29,  // 28: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
+	37,  // 29: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
+	36,  // 30: peerster.v1.Node.stalls:type_name -> peerster.v1.ReplicationStall
+	35,  // 31: peerster.v1.Node.membership:type_name -> peerster.v1.MembershipSummary
+	105, // 32: peerster.v1.Node.current_time:type_name -> google.protobuf.Timestamp
+	34,  // 33: peerster.v1.Node.unconfirmed_private_messages:type_name -> peerster.v1.UnconfirmedPrivateMessages
+	99,  // 34: peerster.v1.MembershipSummary.tags:type_name -> peerster.v1.MembershipSummary.TagsEntry
+	104, // 35: peerster.v1.ReplicationStall.duration:type_name -> google.protobuf.Duration
+	5,   // 36: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
+	104, // 37: peerster.v1.BatchSendMessagesRequest.timeout:type_name -> google.protobuf.Duration
+	21,  // 38: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
+	6,   // 39: peerster.v1.Member.state:type_name -> peerster.v1.MemberState
+	7,   // 40: peerster.v1.Member.reason:type_name -> peerster.v1.MemberChangeReason
+	105, // 41: peerster.v1.Member.change_time:type_name -> google.protobuf.Timestamp
+	100, // 42: peerster.v1.Member.tags:type_name -> peerster.v1.Member.TagsEntry
+	6,   // 43: peerster.v1.MemberFilter.states:type_name -> peerster.v1.MemberState
+	101, // 44: peerster.v1.MemberFilter.tags:type_name -> peerster.v1.MemberFilter.TagsEntry
+	48,  // 45: peerster.v1.ListMembersRequest.filter:type_name -> peerster.v1.MemberFilter
+	104, // 46: peerster.v1.ListMembersRequest.wait_timeout:type_name -> google.protobuf.Duration
+	47,  // 47: peerster.v1.ListMembersResponse.members:type_name -> peerster.v1.Member
+	53,  // 48: peerster.v1.WatchMembersResponse.snapshot:type_name -> peerster.v1.MemberSnapshot
+	54,  // 49: peerster.v1.WatchMembersResponse.change:type_name -> peerster.v1.MemberChange
+	40,  // 50: peerster.v1.WatchMembersResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	47,  // 51: peerster.v1.MemberSnapshot.members:type_name -> peerster.v1.Member
+	47,  // 52: peerster.v1.MemberChange.member:type_name -> peerster.v1.Member
+	7,   // 53: peerster.v1.MemberChange.reason:type_name -> peerster.v1.MemberChangeReason
+	105, // 54: peerster.v1.MemberChange.time:type_name -> google.protobuf.Timestamp
+	104, // 55: peerster.v1.JoinRequest.timeout:type_name -> google.protobuf.Duration
+	102, // 56: peerster.v1.UpdateTagsRequest.tags:type_name -> peerster.v1.UpdateTagsRequest.TagsEntry
+	103, // 57: peerster.v1.UpdateTagsResponse.tags:type_name -> peerster.v1.UpdateTagsResponse.TagsEntry
+	63,  // 58: peerster.v1.SearchFilesResponse.started:type_name -> peerster.v1.SearchStarted
+	64,  // 59: peerster.v1.SearchFilesResponse.found:type_name -> peerster.v1.SearchMatch
+	65,  // 60: peerster.v1.SearchFilesResponse.ended:type_name -> peerster.v1.SearchEnded
+	40,  // 61: peerster.v1.SearchFilesResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	8,   // 62: peerster.v1.SearchEnded.reason:type_name -> peerster.v1.SearchEndReason
+	72,  // 63: peerster.v1.ListRoutesResponse.routes:type_name -> peerster.v1.Route
+	75,  // 64: peerster.v1.ShareFileResponse.file:type_name -> peerster.v1.NodeFile
+	75,  // 65: peerster.v1.ListFilesResponse.files:type_name -> peerster.v1.NodeFile
+	78,  // 66: peerster.v1.ListFilesResponse.downloads:type_name -> peerster.v1.RunningDownload
+	81,  // 67: peerster.v1.DownloadFileResponse.started:type_name -> peerster.v1.DownloadStarted
+	82,  // 68: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
+	75,  // 69: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
+	40,  // 70: peerster.v1.DownloadFileResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	83,  // 71: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
+	26,  // 72: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	26,  // 73: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	104, // 74: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
+	26,  // 75: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	9,   // 76: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
+	22,  // 77: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
+	96,  // 78: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
+	40,  // 79: peerster.v1.WatchEventsResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	9,   // 80: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
+	105, // 81: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
+	19,  // 82: peerster.v1.TraceEvent.gap:type_name -> peerster.v1.Gap
+	26,  // 83: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	64,  // 84: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
+	8,   // 85: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
+	10,  // 86: peerster.v1.NodeService.SendMessage:input_type -> peerster.v1.SendMessageRequest
+	12,  // 87: peerster.v1.NodeService.ListMessages:input_type -> peerster.v1.ListMessagesRequest
+	14,  // 88: peerster.v1.NodeService.AddPeer:input_type -> peerster.v1.AddPeerRequest
+	16,  // 89: peerster.v1.NodeService.WatchRumors:input_type -> peerster.v1.WatchRumorsRequest
+	31,  // 90: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
+	38,  // 91: peerster.v1.NodeService.BatchSendMessages:input_type -> peerster.v1.BatchSendMessagesRequest
+	41,  // 92: peerster.v1.NodeService.GiveUpMessages:input_type -> peerster.v1.GiveUpMessagesRequest
+	43,  // 93: peerster.v1.NodeService.RemovePeer:input_type -> peerster.v1.RemovePeerRequest
+	45,  // 94: peerster.v1.NodeService.ListPeers:input_type -> peerster.v1.ListPeersRequest
+	49,  // 95: peerster.v1.NodeService.ListMembers:input_type -> peerster.v1.ListMembersRequest
+	51,  // 96: peerster.v1.NodeService.WatchMembers:input_type -> peerster.v1.WatchMembersRequest
+	55,  // 97: peerster.v1.NodeService.Join:input_type -> peerster.v1.JoinRequest
+	57,  // 98: peerster.v1.NodeService.UpdateTags:input_type -> peerster.v1.UpdateTagsRequest
+	59,  // 99: peerster.v1.NodeService.ForceLeave:input_type -> peerster.v1.ForceLeaveRequest
+	61,  // 100: peerster.v1.NodeService.SearchFiles:input_type -> peerster.v1.SearchFilesRequest
+	66,  // 101: peerster.v1.NodeService.CancelSearch:input_type -> peerster.v1.CancelSearchRequest
+	68,  // 102: peerster.v1.NodeService.ListRoutes:input_type -> peerster.v1.ListRoutesRequest
+	70,  // 103: peerster.v1.NodeService.AnnounceRoute:input_type -> peerster.v1.AnnounceRouteRequest
+	73,  // 104: peerster.v1.NodeService.ShareFile:input_type -> peerster.v1.ShareFileRequest
+	76,  // 105: peerster.v1.NodeService.ListFiles:input_type -> peerster.v1.ListFilesRequest
+	79,  // 106: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
+	84,  // 107: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
+	86,  // 108: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
+	88,  // 109: peerster.v1.NodeService.DeleteFile:input_type -> peerster.v1.DeleteFileRequest
+	90,  // 110: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
+	92,  // 111: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
+	94,  // 112: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
+	97,  // 113: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
+	11,  // 114: peerster.v1.NodeService.SendMessage:output_type -> peerster.v1.SendMessageResponse
+	13,  // 115: peerster.v1.NodeService.ListMessages:output_type -> peerster.v1.ListMessagesResponse
+	15,  // 116: peerster.v1.NodeService.AddPeer:output_type -> peerster.v1.AddPeerResponse
+	17,  // 117: peerster.v1.NodeService.WatchRumors:output_type -> peerster.v1.WatchRumorsResponse
+	32,  // 118: peerster.v1.NodeService.GetNode:output_type -> peerster.v1.GetNodeResponse
+	39,  // 119: peerster.v1.NodeService.BatchSendMessages:output_type -> peerster.v1.BatchSendMessagesResponse
+	42,  // 120: peerster.v1.NodeService.GiveUpMessages:output_type -> peerster.v1.GiveUpMessagesResponse
+	44,  // 121: peerster.v1.NodeService.RemovePeer:output_type -> peerster.v1.RemovePeerResponse
+	46,  // 122: peerster.v1.NodeService.ListPeers:output_type -> peerster.v1.ListPeersResponse
+	50,  // 123: peerster.v1.NodeService.ListMembers:output_type -> peerster.v1.ListMembersResponse
+	52,  // 124: peerster.v1.NodeService.WatchMembers:output_type -> peerster.v1.WatchMembersResponse
+	56,  // 125: peerster.v1.NodeService.Join:output_type -> peerster.v1.JoinResponse
+	58,  // 126: peerster.v1.NodeService.UpdateTags:output_type -> peerster.v1.UpdateTagsResponse
+	60,  // 127: peerster.v1.NodeService.ForceLeave:output_type -> peerster.v1.ForceLeaveResponse
+	62,  // 128: peerster.v1.NodeService.SearchFiles:output_type -> peerster.v1.SearchFilesResponse
+	67,  // 129: peerster.v1.NodeService.CancelSearch:output_type -> peerster.v1.CancelSearchResponse
+	69,  // 130: peerster.v1.NodeService.ListRoutes:output_type -> peerster.v1.ListRoutesResponse
+	71,  // 131: peerster.v1.NodeService.AnnounceRoute:output_type -> peerster.v1.AnnounceRouteResponse
+	74,  // 132: peerster.v1.NodeService.ShareFile:output_type -> peerster.v1.ShareFileResponse
+	77,  // 133: peerster.v1.NodeService.ListFiles:output_type -> peerster.v1.ListFilesResponse
+	80,  // 134: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
+	85,  // 135: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
+	87,  // 136: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
+	89,  // 137: peerster.v1.NodeService.DeleteFile:output_type -> peerster.v1.DeleteFileResponse
+	91,  // 138: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
+	93,  // 139: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
+	95,  // 140: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
+	98,  // 141: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
+	114, // [114:142] is the sub-list for method output_type
+	86,  // [86:114] is the sub-list for method input_type
+	86,  // [86:86] is the sub-list for extension type_name
+	86,  // [86:86] is the sub-list for extension extendee
+	0,   // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1_node_proto_init() }
@@ -8068,35 +8252,35 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[19].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[26].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[29].OneofWrappers = []any{}
-	file_peerster_v1_node_proto_msgTypes[40].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[42].OneofWrappers = []any{
 		(*WatchMembersResponse_Snapshot)(nil),
 		(*WatchMembersResponse_Change)(nil),
 		(*WatchMembersResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[50].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[52].OneofWrappers = []any{
 		(*SearchFilesResponse_Started)(nil),
 		(*SearchFilesResponse_Found)(nil),
 		(*SearchFilesResponse_Ended)(nil),
 		(*SearchFilesResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[61].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[63].OneofWrappers = []any{
 		(*ShareFileRequest_Path)(nil),
 		(*ShareFileRequest_Name)(nil),
 		(*ShareFileRequest_Data)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[68].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[70].OneofWrappers = []any{
 		(*DownloadFileResponse_Started)(nil),
 		(*DownloadFileResponse_Progress)(nil),
 		(*DownloadFileResponse_File)(nil),
 		(*DownloadFileResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[83].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[85].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
 		(*WatchEventsResponse_MissedEventCount)(nil),
 		(*WatchEventsResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1_node_proto_msgTypes[84].OneofWrappers = []any{
+	file_peerster_v1_node_proto_msgTypes[86].OneofWrappers = []any{
 		(*TraceEvent_Text)(nil),
 		(*TraceEvent_Data)(nil),
 	}
@@ -8105,8 +8289,8 @@ func file_peerster_v1_node_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1_node_proto_rawDesc), len(file_peerster_v1_node_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   92,
+			NumEnums:      10,
+			NumMessages:   94,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -31,6 +31,7 @@ const (
 	NodeService_WatchRumors_FullMethodName       = "/peerster.v1.NodeService/WatchRumors"
 	NodeService_GetNode_FullMethodName           = "/peerster.v1.NodeService/GetNode"
 	NodeService_BatchSendMessages_FullMethodName = "/peerster.v1.NodeService/BatchSendMessages"
+	NodeService_GiveUpMessages_FullMethodName    = "/peerster.v1.NodeService/GiveUpMessages"
 	NodeService_RemovePeer_FullMethodName        = "/peerster.v1.NodeService/RemovePeer"
 	NodeService_ListPeers_FullMethodName         = "/peerster.v1.NodeService/ListPeers"
 	NodeService_ListMembers_FullMethodName       = "/peerster.v1.NodeService/ListMembers"
@@ -111,6 +112,13 @@ type NodeServiceClient interface {
 	// Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
 	// peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
 	BatchSendMessages(ctx context.Context, in *BatchSendMessagesRequest, opts ...grpc.CallOption) (*BatchSendMessagesResponse, error)
+	// Gives up all private messages to one destination that the node is still sending.
+	//
+	// A node never gives up a message because of its age. Use this call if the destination will not return, or if a
+	// message that the path cannot carry holds up the later ones. A given-up message may still arrive, out of order.
+	//
+	// Fails with INVALID_ARGUMENT if the name is invalid. See GiveUpMessagesRequest for details.
+	GiveUpMessages(ctx context.Context, in *GiveUpMessagesRequest, opts ...grpc.CallOption) (*GiveUpMessagesResponse, error)
 	// Removes a peer from the node.
 	//
 	// The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -330,6 +338,16 @@ func (c *nodeServiceClient) BatchSendMessages(ctx context.Context, in *BatchSend
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(BatchSendMessagesResponse)
 	err := c.cc.Invoke(ctx, NodeService_BatchSendMessages_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) GiveUpMessages(ctx context.Context, in *GiveUpMessagesRequest, opts ...grpc.CallOption) (*GiveUpMessagesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GiveUpMessagesResponse)
+	err := c.cc.Invoke(ctx, NodeService_GiveUpMessages_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -651,6 +669,13 @@ type NodeServiceServer interface {
 	// Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
 	// peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
 	BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error)
+	// Gives up all private messages to one destination that the node is still sending.
+	//
+	// A node never gives up a message because of its age. Use this call if the destination will not return, or if a
+	// message that the path cannot carry holds up the later ones. A given-up message may still arrive, out of order.
+	//
+	// Fails with INVALID_ARGUMENT if the name is invalid. See GiveUpMessagesRequest for details.
+	GiveUpMessages(context.Context, *GiveUpMessagesRequest) (*GiveUpMessagesResponse, error)
 	// Removes a peer from the node.
 	//
 	// The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
@@ -824,6 +849,9 @@ func (UnimplementedNodeServiceServer) GetNode(context.Context, *GetNodeRequest) 
 }
 func (UnimplementedNodeServiceServer) BatchSendMessages(context.Context, *BatchSendMessagesRequest) (*BatchSendMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method BatchSendMessages not implemented")
+}
+func (UnimplementedNodeServiceServer) GiveUpMessages(context.Context, *GiveUpMessagesRequest) (*GiveUpMessagesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GiveUpMessages not implemented")
 }
 func (UnimplementedNodeServiceServer) RemovePeer(context.Context, *RemovePeerRequest) (*RemovePeerResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemovePeer not implemented")
@@ -1006,6 +1034,24 @@ func _NodeService_BatchSendMessages_Handler(srv interface{}, ctx context.Context
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(NodeServiceServer).BatchSendMessages(ctx, req.(*BatchSendMessagesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_GiveUpMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GiveUpMessagesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).GiveUpMessages(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_GiveUpMessages_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).GiveUpMessages(ctx, req.(*GiveUpMessagesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1368,6 +1414,10 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "BatchSendMessages",
 			Handler:    _NodeService_BatchSendMessages_Handler,
+		},
+		{
+			MethodName: "GiveUpMessages",
+			Handler:    _NodeService_GiveUpMessages_Handler,
 		},
 		{
 			MethodName: "RemovePeer",

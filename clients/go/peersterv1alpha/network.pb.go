@@ -2312,7 +2312,7 @@ func (x *ProgramLimits) GetDiskBytes() uint64 {
 //   - A crash sends SIGKILL, and the node can restart only without its state. A pause sends SIGSTOP, and its end SIGCONT.
 //   - Adding a link sends each node an empty Status from the other, so the nodes must support peer discovery. Removing a
 //     link drops all packets on it, although the nodes keep sending.
-//   - AddPeer, RemovePeer, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
+//   - AddPeer, RemovePeer, GiveUpMessages, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
 type ExternalProgram struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The command that starts a node, for example `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name}

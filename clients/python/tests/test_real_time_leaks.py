@@ -62,7 +62,7 @@ NEVER_WAIT = """
     AddPeer RemovePeer ListPeers GetNode UpdateTags ForceLeave ListRoutes AnnounceRoute ListFiles CancelDownload
     DeleteFile GetVersionVector CreateNetwork ListNetworks GetNetwork DeleteNetwork ListNodes ListLinks AddLinks
     RemoveLinks ListFaults SetSpeed Explain ListRumors GetRumor ListOutputLines GetReport GetReplay GetFailureReport
-    ListNodeFailures MoveNode
+    ListNodeFailures MoveNode GiveUpMessages
 """
 """The unary methods that need no script, because they never wait for network time."""
 

@@ -556,6 +556,18 @@ export class Node implements AsyncDisposable {
     await this.rpc.forceLeave({ name }, options);
   }
 
+  /**
+   * Gives up all pending private messages to a node that will not return, or whose path cannot carry one of them. A
+   * given-up message may still arrive, out of order. {@link Node.messages} lists the `sendStatus` of each message.
+   *
+   * @param destination - The name of the destination.
+   * @returns The number of messages that were pending.
+   * @throws {PeersterError} `INVALID_REQUEST` if the name is malformed.
+   */
+  async giveUp(destination: string, options: CallOptions = {}): Promise<number> {
+    return (await this.rpc.giveUpMessages({ destination }, options)).messageCount;
+  }
+
   /** Returns the routing table, which has the next hop for each known destination. */
   routes(options: CallOptions = {}): Promise<readonly Route[]> {
     return readAll((page) => this.rpc.listRoutes(page, options), 'routes');
@@ -704,7 +716,7 @@ export class Node implements AsyncDisposable {
   /**
    * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. For a node from
    * `startNode`, it also waits for the process to exit. {@link Node.close} does not wait for a handover.
-   * If the stop succeeds although messages may be lost, such as parked private messages, it warns on the console.
+   * If the stop succeeds although messages may be lost, such as private messages that are not on disk, it warns on the console.
    *
    * @throws {PeersterError} `HANDOVER_FAILED` if a message that was sent through this node is not on its disk, and no
    *   other node has ever confirmed it, unless this node is the last to stop. The acknowledgment may only be late, even

@@ -14,6 +14,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     GetNode: 'read',
     SendMessage: 'write',
     BatchSendMessages: 'write',
+    GiveUpMessages: 'write',
     ListMessages: 'read',
     WatchRumors: 'read',
     AddPeer: 'write',

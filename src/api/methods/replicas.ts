@@ -18,7 +18,7 @@ import type { ReplicaRequest } from '../../core/delivery/progress-tracker.js';
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { MessageRange } from '../../core/protocol/packet.js';
-import type { Receipt } from '../../core/unicast/private-messages.js';
+import type { Receipt } from '../../core/unicast/sent-messages.js';
 import { awaitChange, type WaitOptions } from '../../node/control/change-notifier.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { apiError, type ErrorMessageBuilder } from '../api-error.js';
@@ -136,12 +136,12 @@ export function checkConfirmable(control: NodeControl, minReplicas: number): voi
  * Waits until the destination has acknowledged a private message. Throws if the wait times out or cannot succeed, or if
  * the node starts to drain.
  *
- * @param receipt Undefined if the node has restarted since it sent the message.
+ * @param receipt Undefined if the node no longer has the status of the message.
  */
 export async function awaitAcknowledgment(
   { control, notifier }: ServiceContext,
   destination: string,
-  receipt: Receipt | undefined,
+  receipt: Pick<Receipt, 'outcome'> | undefined,
   wait: WaitOptions,
 ): Promise<void> {
   const isOver = (node: Node): boolean => receipt?.outcome !== 'pending' || node.isDraining;
@@ -154,7 +154,7 @@ export async function awaitAcknowledgment(
   if (receipt?.outcome !== 'pending')
     throw new PeersterError(
       'MESSAGE_DISCARDED',
-      `the message may have reached "${destination}", but this node has ${receipt === undefined ? 'restarted since it sent the message' : 'given up waiting for an acknowledgment'}; do not retry this request, and check whether the destination has the message`,
+      `the message may have reached "${destination}", but this node ${receipt === undefined ? 'no longer has its status' : 'has given up waiting for an acknowledgment'}; do not retry this request, and check whether the destination has the message`,
       metadata,
     );
   const state = `"${destination}" has not acknowledged the message yet`;

@@ -1,7 +1,7 @@
 // The table that `peerster messages` prints. A log can be much larger than the memory, so the table is printed in
 // batches. A column is as wide as its widest cell up to the end of the current batch.
 
-import { MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
+import { MessageKind, type NodeMessage, SendStatus } from '../../gen/peerster/v1/node.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
 import { flushOutput, type Io } from '../io.js';
 import { formatMessage, formatText } from './format-message.js';
@@ -12,9 +12,15 @@ import { TableFormatter } from './table.js';
 const MAX_BATCH_ROWS = 10_000;
 const MAX_BATCH_PAYLOAD_BYTES = 4 * 1024 * 1024;
 
+const STATUS_LABELS: Partial<Record<SendStatus, string>> = {
+  [SendStatus.SEND_STATUS_PENDING]: 'pending',
+  [SendStatus.SEND_STATUS_ACKNOWLEDGED]: 'acknowledged',
+  [SendStatus.SEND_STATUS_GIVEN_UP]: 'given-up',
+};
+
 /**
- * Prints messages as a table. The TOPIC column starts with the first batch that has a topic. The headings are repeated
- * only at that point.
+ * Prints messages as a table. The TOPIC and STATUS columns each start with the first batch that has a value for them. The
+ * headings are repeated only at those points.
  *
  * @param isPrivate Whether all messages are private. Those have a destination instead of an ID.
  * @param emptyHint Printed to standard error if there are no messages, so that scripts receive empty output.
@@ -27,7 +33,7 @@ export async function printMessageTable(
 ): Promise<void> {
   const origins = new OriginFormatter();
   let table: TableFormatter | undefined;
-  let [hasTopics, isTruncated] = [false, false];
+  let [hasTopics, hasStatuses, isTruncated] = [false, false, false];
   for await (const batch of toBatches(messages)) {
     if (batch[0]?.kind === MessageKind.MESSAGE_KIND_TRUNCATED) {
       io.out(formatMessage(batch.shift() as NodeMessage, origins));
@@ -36,6 +42,7 @@ export async function printMessageTable(
     if (batch.length === 0) continue;
     for (const message of batch) origins.add(originOf(message));
     if (!hasTopics && batch.some(({ topic }) => topic !== '')) [hasTopics, table] = [true, undefined];
+    if (!hasStatuses && batch.some(({ sendStatus }) => sendStatus)) [hasStatuses, table] = [true, undefined];
     table ??= new TableFormatter([
       'OFFSET',
       'TIME',
@@ -43,6 +50,7 @@ export async function printMessageTable(
       isPrivate ? 'TO' : 'ID',
       'FROM',
       ...(hasTopics ? ['TOPIC'] : []),
+      ...(hasStatuses ? ['STATUS'] : []),
       'TEXT',
     ]);
     const rows = batch.map((message) => [
@@ -52,6 +60,7 @@ export async function printMessageTable(
       isPrivate ? message.destination : String(message.id || '-'),
       message.receivedFrom || '-',
       ...(hasTopics ? [message.topic || '-'] : []),
+      ...(hasStatuses ? [STATUS_LABELS[message.sendStatus ?? SendStatus.SEND_STATUS_UNSPECIFIED] ?? '-'] : []),
       formatText(message),
     ]);
     io.out(table.format(rows));

@@ -19,6 +19,8 @@ export interface RoutingComponents {
 
 /** Receives the outcome of this node's own flood. */
 export interface FloodListener {
+  /** The neighbors that do not get the request. */
+  readonly omitted?: ReadonlySet<Peer> | undefined;
   /** Called at most once, when a RouteReply arrives. */
   onFound?(nextHop: Peer): void;
   /**

@@ -29,7 +29,10 @@ interface Acceptance<From> {
   readonly receivedFrom: From | undefined;
   /** Time at which the node appended the entry, in monotonic milliseconds. */
   readonly at: number;
-  /** The key under which the `RetryFilter` has recorded the message. Set only in a log on a disk. */
+  /**
+   * The key of a rumor in the `RetryFilter`, the key of a received private message in the `DuplicateFilter`, or the ID
+   * of a sent private message. Set only in a log on a disk.
+   */
   readonly requestKey?: number | undefined;
   /** Number of consecutive route rumors that directly precede the message in its origin. Undefined means 0. */
   readonly routeCount?: number | undefined;

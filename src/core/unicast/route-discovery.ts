@@ -40,6 +40,9 @@ const FIRST_TWO_WAY_ROUND = 2;
  */
 const ROUND_BURST = 100;
 
+/** Maximum number of neighbors that get a request for another node although they seem to be absent themselves. */
+const MAX_SOUGHT_RELAYS = 4;
+
 /** Interval at which queued rounds are started, in milliseconds. */
 const QUEUE_POLL_MS = 25;
 
@@ -67,6 +70,7 @@ interface Discovery {
 /** The part of `Holder` that discoveries use. */
 interface HeldPackets {
   readonly destinations: ReadonlySet<string>;
+  seemsAbsent(neighbor: Peer, name: string): boolean;
   onDiscoveryEnd(destination: string, result: DiscoveryResult): void;
 }
 
@@ -153,8 +157,27 @@ export class RouteDiscoveries {
     const requiresTwoWayLinks = this.node.isDefaultMode && round >= FIRST_TWO_WAY_ROUND;
     flooding.start(
       { ...routeRequest(id, destination, hopLimit), ...(requiresTwoWayLinks && { requiresTwoWayLinks }) },
-      { onFound: (nextHop) => this.onReply(destination, nextHop, id, now) },
+      {
+        onFound: (nextHop) => this.onReply(destination, nextHop, id, now),
+        omitted: this.selectOmitted(destination),
+      },
     );
+  }
+
+  /**
+   * Returns the neighbors that a round leaves out. Suppose that a hub is cut off, and searches for each of its neighbors.
+   * If each request went to all of them, the cost would grow with the square of their number. If more than a few
+   * other neighbors are being sought, the request therefore skips them. Each takes part again once it has been found.
+   */
+  private selectOmitted(destination: string): ReadonlySet<Peer> | undefined {
+    if (!this.node.isDefaultMode) return undefined;
+    const { peers } = this.node.parts;
+    const holder = this.holder();
+    const sought = [...peers.all].filter((peer) => {
+      const name = peers.find(peer)?.name ?? destination;
+      return name !== destination && (this.discoveries.has(name) || holder.seemsAbsent(peer, name));
+    });
+    return sought.length > MAX_SOUGHT_RELAYS ? new Set(sought) : undefined;
   }
 
   /** Lets the current round end after `timeouts` times `ackTimeout`. */

@@ -118,6 +118,7 @@ export type NodeService = ReturnType<typeof createNodeService>;
 
 /** NodeService methods that a replay cannot reproduce. */
 const UNREPLAYABLE_METHODS = [
+  'giveUpMessages',
   'announceRoute',
   'addPeer',
   'removePeer',

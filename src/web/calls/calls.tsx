@@ -3,7 +3,7 @@
 // and the request, so new RPCs need no changes here.
 import type { DescField, DescMessage, DescMethod } from '@bufbuild/protobuf';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
-import { createContextKey, type Interceptor } from '@connectrpc/connect';
+import type { Interceptor } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import { SquareTerminal } from 'lucide-preact';
 import { Duration } from '../../gen/google/protobuf/duration.js';
@@ -147,9 +147,6 @@ const MAX_RECENT_CALLS = 10;
 const recentCalls = signal<readonly ApiCall[]>([]);
 let nextSequence = 0;
 
-/** Context value that marks a call as a query, although its method can change state. Such a call is not recorded. */
-export const IS_QUERY = createContextKey(false);
-
 /**
  * Returns an interceptor that records every successful unary call that changes state.
  *
@@ -159,7 +156,7 @@ export function recordCalls(port: string): Interceptor {
   return (next) => async (request) => {
     const number = nextSequence++;
     const response = await next(request);
-    const isQuery = request.contextValues.get(IS_QUERY) || /^(Get|List|Explain|Await)/.test(request.method.name);
+    const isQuery = /^(Get|List|Explain|Await)/.test(request.method.name);
     if (request.stream || isQuery) return response;
     const { method, message, header } = request;
     const json = JSON.stringify(toJson(method.input, message)).replaceAll("'", '\\u0027').replaceAll('`', '\\u0060');

@@ -3,6 +3,7 @@
 import { Check, CheckCheck, Clock, SendHorizontal } from 'lucide-preact';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
+import { SendStatus } from '../../gen/web/peerster/v1/node_pb.js';
 import { Badge } from '../ui/components.js';
 import type { DeliveryState } from '../ui/outbox.js';
 import { asSentence } from '../ui/text.js';
@@ -118,8 +119,8 @@ export function OutgoingRow({
   );
 }
 
-/** Displays how far a message of the outbox has come. */
-export function DeliveryBadge({ state }: { readonly state: DeliveryState }) {
+/** Displays how far a message has come in the outbox, or its send status at the node. */
+export function DeliveryBadge({ state }: { readonly state: DeliveryState | SendStatus }) {
   switch (state) {
     case 'queued':
     case 'sending':
@@ -127,16 +128,17 @@ export function DeliveryBadge({ state }: { readonly state: DeliveryState }) {
     case 'failed':
       return <Badge tone="bad">Failed</Badge>;
     case 'sent':
+    case SendStatus.UNSPECIFIED:
       return <Badge icon={Check}>Sent</Badge>;
-    case 'awaiting':
+    case SendStatus.PENDING:
       return <Badge icon={Check}>Sent, not acknowledged yet</Badge>;
-    case 'acknowledged':
+    case SendStatus.ACKNOWLEDGED:
       return (
         <Badge tone="good" icon={CheckCheck}>
           Acknowledged
         </Badge>
       );
-    case 'unconfirmed':
-      return <Badge tone="warn">Sent, delivery unknown</Badge>;
+    case SendStatus.GIVEN_UP:
+      return <Badge tone="warn">Given up, delivery unknown</Badge>;
   }
 }

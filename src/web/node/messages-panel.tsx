@@ -5,7 +5,13 @@ import { useSignal } from '@preact/signals';
 import { MessagesSquare, Tag } from 'lucide-preact';
 import { Component } from 'preact';
 import { useCallback, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { type Gap, GapReason, MessageKind, type NodeMessage } from '../../gen/web/peerster/v1/node_pb.js';
+import {
+  type Gap,
+  GapReason,
+  MessageKind,
+  type NodeMessage,
+  type SendStatus,
+} from '../../gen/web/peerster/v1/node_pb.js';
 import { escapeForPage } from '../../text/escape.js';
 import { formatCount } from '../../text/format.js';
 import { OriginFormatter, originOf } from '../../text/origin.js';
@@ -176,7 +182,11 @@ function Messages({ session, conversation }: MessageListProps) {
             message={message}
             label={formatLabel(message, origins)}
             isOwn={isOwn}
-            delivery={isOwn ? own.find((each) => isEntryOf(each, message))?.state : undefined}
+            delivery={
+              isOwn
+                ? (session.sendStatuses.get(message) ?? own.find((each) => isEntryOf(each, message))?.state)
+                : undefined
+            }
             via={names.nameOf(message.receivedFrom)}
           />
         );
@@ -247,8 +257,8 @@ interface MessageRowProps {
   readonly message: NodeMessage;
   readonly label: string;
   readonly isOwn: boolean;
-  /** The state of the message in the outbox, if it was sent from this browser tab. */
-  readonly delivery: DeliveryState | undefined;
+  /** The send status of the message, or else its state in the outbox of this browser tab. */
+  readonly delivery: SendStatus | DeliveryState | undefined;
   /** The neighbor that delivered the message, by name if known and otherwise by address. */
   readonly via: string;
 }

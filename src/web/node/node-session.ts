@@ -15,6 +15,7 @@ import { isPageVisible } from '../route.js';
 import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, type FileSearch, Uploads } from './files.js';
 import { Inbox, MessageWatcher } from './messages.js';
+import { SendStatuses } from './send-statuses.js';
 import { type NodeStatus, readStatus, runOf } from './status.js';
 import { TrackingOutbox } from './tracking-outbox.js';
 
@@ -41,6 +42,7 @@ export class NodeSession {
   /** The latest file search, which continues while the user views another tab. */
   readonly search = signal<FileSearch | undefined>(undefined);
   readonly names: PeerNames;
+  readonly sendStatuses = new SendStatuses();
   /** Whether the initial messages have loaded. */
   readonly isLoaded = signal(false);
   /** The latest snapshot of the node, or undefined until `refresh` has succeeded. */
@@ -109,7 +111,10 @@ export class NodeSession {
     const timer = setTimeout(() => (this.refreshFailure.value = noResponseError().rawMessage), STALE_AFTER_MS);
     const timeout = AbortSignal.timeout(STATUS_TIMEOUT_MS);
     try {
-      this.setStatus(await readStatus(this.client, this.status.peek(), AbortSignal.any([signal, timeout])));
+      const { client, inbox } = this;
+      const ended = AbortSignal.any([signal, timeout]);
+      this.setStatus(await readStatus(client, this.status.peek(), ended));
+      if (await this.sendStatuses.refresh(client, inbox.displayed, inbox.ownName, ended)) inbox.changes.notify();
     } catch (error) {
       const failure = timeout.aborted ? noResponseError() : error;
       this.refreshFailure.value = describeError(failure);

@@ -1,24 +1,15 @@
-// The outbox of a node's page, which follows each message that the node has accepted until its delivery.
-//
-//   sending ──▶ sent                          (a rumor, or a private message that cannot be acknowledged)
-//      └──────▶ awaiting ──▶ acknowledged     (any other private message)
-//                   └──────▶ unconfirmed
+// The outbox of a node's page, which follows each message until the node's log shows it.
 
-import { Code, ConnectError, createContextValues } from '@connectrpc/connect';
 import { decodeIncarnationHash, decodePosition } from '../../api/messages/resume-token.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Node, NodeMessage } from '../../gen/web/peerster/v1/node_pb.js';
-import { isConnectionError } from '../api/api.js';
-import { IS_QUERY } from '../calls/calls.js';
 import {
   type DeliveryState,
   isAccepted,
   Outbox,
   type OutboxMessage,
-  SEND_TIMEOUT_MS,
   type SendingClient,
   type Submission,
-  toSendRequest,
 } from '../ui/outbox.js';
 import { runOf } from './status.js';
 
@@ -35,11 +26,10 @@ interface Tracking {
 
 export type OutgoingMessage = OutboxMessage<Tracking>;
 
-/** Sends messages to one node, and compares them with the node's log and acknowledgments. */
+/** Sends messages to one node, and compares them with the node's log. */
 export class TrackingOutbox extends Outbox<Tracking> {
   /** The latest description of the node, or undefined until `onStatus` has been called. */
   private node: Node | undefined;
-  private isCheckingAcknowledgments = false;
 
   /** @param readLog Returns the log entries that the page has loaded for the conversation with a destination. */
   constructor(
@@ -67,7 +57,6 @@ export class TrackingOutbox extends Outbox<Tracking> {
     const current = messages.filter((message) => !isAccepted(message) || isSameLog(message, node));
     if (current.length !== this.list.value.length) this.set(current);
     this.reconcile();
-    void this.checkAcknowledgments();
   }
 
   /**
@@ -102,40 +91,8 @@ export class TrackingOutbox extends Outbox<Tracking> {
     return this.client;
   }
 
-  protected override accept({ requestId, state, destination }: OutgoingMessage, resumeToken: string): void {
-    const isAwaited = destination !== '' && reportsAcknowledgments(this.node as Node);
-    this.change(requestId, state, { state: isAwaited ? 'awaiting' : 'sent', resumeToken });
-  }
-
-  /** Asks the node about the unacknowledged messages, up to the first one in each conversation that is still on its way. */
-  private async checkAcknowledgments(): Promise<void> {
-    if (this.isCheckingAcknowledgments) return;
-    this.isCheckingAcknowledgments = true;
-    const stalled = new Set<string>();
-    for (const message of this.list.value) {
-      if (message.state !== 'awaiting' || stalled.has(message.destination)) continue;
-      if (!this.readLog(message.destination).some((entry) => isEntryOf(message, entry))) continue;
-      const state = await this.readAcknowledgment(message);
-      if (state === 'awaiting') stalled.add(message.destination);
-      else this.change(message.requestId, 'awaiting', { state });
-    }
-    this.isCheckingAcknowledgments = false;
-  }
-
-  /**
-   * Repeats a request with `min_replicas`, which succeeds if the destination has acknowledged the message. The call
-   * does not wait, because a wait would hold one of the browser's few connections and advance an emulated network.
-   */
-  private async readAcknowledgment(message: OutgoingMessage): Promise<DeliveryState> {
-    const request = { ...toSendRequest(message), minReplicas: 2, retryOnly: true, timeout: {} };
-    const contextValues = createContextValues().set(IS_QUERY, true);
-    try {
-      await this.client.sendMessage(request, { timeoutMs: SEND_TIMEOUT_MS, contextValues });
-      return 'acknowledged';
-    } catch (error) {
-      const isOpen = isConnectionError(error) || ConnectError.from(error).code === Code.DeadlineExceeded;
-      return isOpen ? 'awaiting' : 'unconfirmed';
-    }
+  protected override accept({ requestId, state }: OutgoingMessage, resumeToken: string): void {
+    this.change(requestId, state, { state: 'sent', resumeToken });
   }
 }
 
@@ -164,9 +121,4 @@ function countEntries(from: LogPosition, to: LogPosition): number {
 /** Reports whether the node still has a message's request ID, if it ever had it. Otherwise a request publishes again. */
 function isRemembered(message: OutgoingMessage, node: Node): boolean {
   return message.run === runOf(node) && isSameLog(message, node) && countEntries(message, node) < LIMITS.requestIds;
-}
-
-/** Reports whether a node accepts `min_replicas` for a private message. */
-function reportsAcknowledgments({ course, settings }: Node): boolean {
-  return !course && settings.some(({ name, value }) => name === 'extensions' && value === 1);
 }

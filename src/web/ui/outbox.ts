@@ -1,6 +1,6 @@
 // The queue through which the pages send the messages that the user has typed.
 //
-//   queued ──▶ sending ──▶ accepted by the node
+//   queued ──▶ sending ──▶ sent (accepted by the node)
 //     ▲           │
 //     └─ failed ◀─┘
 //
@@ -16,8 +16,8 @@ import { randomId, readStored, wait, writeStored } from './browser.js';
 /** The fields of a message that the user chooses. `destination` is empty for a public message. */
 export type Submission = Pick<NodeMessage, 'text' | 'topic' | 'destination'>;
 
-/** The states in the diagram above. node/tracking-outbox.ts describes the four states of an accepted message. */
-export type DeliveryState = 'queued' | 'sending' | 'failed' | 'sent' | 'awaiting' | 'acknowledged' | 'unconfirmed';
+/** The states in the diagram above. */
+export type DeliveryState = 'queued' | 'sending' | 'failed' | 'sent';
 
 interface Progress {
   readonly state: DeliveryState;
@@ -31,7 +31,7 @@ export type OutboxMessage<Details = object> = Submission & Progress & Details & 
 export type SendingClient = Pick<Client<typeof NodeService>, 'sendMessage'>;
 
 /** Time for which the node may look for a route or wait for room in its backlog, in milliseconds. */
-export const SEND_TIMEOUT_MS = 10_000;
+const SEND_TIMEOUT_MS = 10_000;
 /**
  * Delay before a lost connection fails a message, in milliseconds. The log may still show the message. The browser also
  * cuts a request when it unloads the page, and the next message must not overtake the interrupted message then.
@@ -124,11 +124,6 @@ export function isAccepted({ state }: Progress): boolean {
   return state !== 'queued' && state !== 'sending' && state !== 'failed';
 }
 
-export function toSendRequest({
-  text,
-  topic,
-  destination,
-  requestId,
-}: OutboxMessage): Submission & { requestId: string } {
+function toSendRequest({ text, topic, destination, requestId }: OutboxMessage): Submission & { requestId: string } {
   return { text, topic, destination, requestId };
 }

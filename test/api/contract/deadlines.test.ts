@@ -26,6 +26,7 @@ function listRequests(revision: string): Record<string, readonly JsonObject[]> {
   return {
     SendMessage: [...SENDS, ...privateSends].map((options) => ({ text: 'x', ...options })),
     BatchSendMessages: SENDS.map((options) => ({ texts: ['x'], ...options })),
+    GiveUpMessages: [{ destination: 'bob' }],
     ListMessages: [{ filter: { origin: 'bob' }, waitTimeout: '60s' }],
     WatchRumors: [{ reportCaughtUp: true }],
     AwaitRumors: ['ann', 'bob'].map((origin) => ({ versionVector: [{ origin, lastId: 1 }] })),

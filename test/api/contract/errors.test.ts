@@ -446,6 +446,7 @@ const OTHER_PROVOCATIONS: Record<string, Provocation> = {
   },
   'SearchFiles INVALID_STATE': on(SIMPLE, (client) => client.searchFiles({ keywords: ['x'] })),
   'CancelSearch UNKNOWN_SEARCH': on(PLAIN, (client) => client.cancelSearch({ searchId: 7 })),
+  'GiveUpMessages INVALID_REQUEST': on(PLAIN, (client) => client.giveUpMessages({})),
   'AnnounceRoute INVALID_STATE': on(SIMPLE, (client) => client.announceRoute({})),
 
   'ShareFile INVALID_REQUEST': on(

@@ -87,6 +87,7 @@ const COMMANDS: Readonly<Record<string, CommandCases>> = {
   },
   peers: { modes: ['', 'add 127.0.0.1:1', 'remove 127.0.0.1:1'] },
   join: { modes: ['127.0.0.1:1'] },
+  'give-up': { modes: ['bob'] },
   'force-leave': { modes: ['bob'] },
   tags: { modes: ['', 'set a=b', 'remove a'] },
   search: { modes: ['word'] },

@@ -6,9 +6,10 @@ import { test } from './browser.js';
 import { NodePair, readRows, submit } from './node-page.js';
 
 const SEND = '**/SendMessage';
+const LIST = '**/ListMessages';
 const WATCH = '**/WatchRumors';
 const DROPPED = /ERR_FAILED/;
-/** The page asks for acknowledgments every two seconds. */
+/** The page reads the send statuses every two seconds. */
 const PATIENT = { timeout: 20_000 };
 
 async function dropResponse(route: Route): Promise<void> {
@@ -130,16 +131,14 @@ test('a rejected message does not hold up the next one, and can be edited or dis
 test('a private message to a silent peer shows its acknowledgment, and a reload keeps the conversation', async ({
   server,
   page,
-  pages,
 }) => {
-  pages.expected.push(/status of 504/);
   const pair = await NodePair.create(server.url);
   await pair.open(page);
   await choose(page, 'n2');
   await submit(page, 'psst');
   await expectRows(page, 'psst: Sent, not acknowledged yet');
   const node = await pair.call('n1', 'GetNode');
-  await page.waitForResponse((response) => response.status() === 504);
+  await page.waitForResponse(LIST);
   expect(await pair.call('n1', 'GetNode'), 'the page must not advance the clock').toEqual(node);
   await page.getByRole('tab', { name: 'Files' }).click();
   await page.reload();
@@ -158,13 +157,13 @@ test('an unacknowledged message is not sent again after a restart with or withou
   page,
   pages,
 }) => {
-  pages.expected.push(/status of 50[34]/);
+  pages.expected.push(/status of 503/);
   const pair = await NodePair.create(server.url);
   await pair.open(page);
   await choose(page, 'n2');
   const restart = async (memory: string): Promise<void> => {
     await expect.poll(async () => (await readRows(page)).at(-1), PATIENT).toContain('not acknowledged yet');
-    await page.waitForResponse((response) => response.status() === 504);
+    await page.waitForResponse(LIST);
     await pair.control('CrashNodes', { nodes: { names: ['n1'] } });
     await pair.control('RestartNodes', { nodes: { names: ['n1'] }, memory });
   };
@@ -178,25 +177,15 @@ test('an unacknowledged message is not sent again after a restart with or withou
   expect(await pair.texts()).toEqual([]);
 });
 
-test('a check for an acknowledgment that reaches a restarted node does not send the message again', async ({
-  server,
-  page,
-  pages,
-}) => {
-  pages.expected.push(/status of (400|504)/);
+test('the page follows the status of private messages that another client has sent', async ({ server, page }) => {
   const pair = await NodePair.create(server.url);
+  await pair.call('n1', 'SendMessage', { text: 'one', destination: 'n2', minReplicas: 2 });
   await pair.open(page);
   await choose(page, 'n2');
-  await submit(page, 'once');
-  await expectRows(page, 'once: Sent, not acknowledged yet');
-  const check = await new Promise<Route>((resolve) => void page.route(SEND, resolve, { times: 1 }));
-  await pair.advance();
-  await pair.control('CrashNodes', { nodes: { names: ['n1'] } });
-  await pair.control('RestartNodes', { nodes: { names: ['n1'] }, memory: 'NODE_MEMORY_LOST' });
-  await pair.call('n1', 'SendMessage', { text: 'finds the route', destination: 'n2' });
-  await check.fulfill({ response: await check.fetch() });
-  await pair.advance();
-  expect(await pair.texts('n2')).toEqual(['once', 'finds the route']);
+  await pair.call('n1', 'SendMessage', { text: 'two', destination: 'n2' });
+  await expectRows(page, 'one: Acknowledged', 'two: Sent, not acknowledged yet');
+  await pair.call('n1', 'GiveUpMessages', { destination: 'n2' });
+  await expectRows(page, 'one: Acknowledged', 'two: Given up, delivery unknown');
 });
 
 test('Enter in the name field opens the conversation with exactly that node', async ({ server, page }) => {

@@ -220,7 +220,7 @@ export const MUTANTS = [
   {
     name: 'handover-stop-succeeds-without-private-messages',
     file: 'src/core/broadcast/drain.ts',
-    find: 'this.countUnsaved(this.countUnconfirmed) + this.countPrivate();',
+    find: 'this.countUnsaved(this.countUnconfirmed) + this.countPrivate() - stored.held;',
     replace: 'this.countUnsaved(this.countUnconfirmed);',
     testFile: 'test/simulation/swarm.test.ts',
   },

@@ -157,7 +157,8 @@ export class StopChecker {
     const { remainingMessages: count, messagesOnDisk } = outcome;
     if (stranded.length > 0) report.count('a stop reports what it has not handed over');
     if (privateCount > 0) report.count('a stop reports its unacknowledged private messages');
-    if (count < stranded.length + privateCount || count - messagesOnDisk < unsavedCount + privateCount)
+    const lostCount = unsavedCount + Math.max(0, privateCount - this.privateMessages.countStored(node));
+    if (count < stranded.length + privateCount || count - messagesOnDisk < lostCount)
       report.fail(
         'delivery',
         `the stop of n${node} reports ${count} messages (${messagesOnDisk} on disk), but it leaves ${privateCount} private ` +
@@ -177,10 +178,11 @@ export class StopChecker {
     const { node, startedAt } = stop;
     const { origin, settings } = network.node(node);
     const own = copies.filter(({ message }) => message.epoch === epochOf(origin));
-    // A message that was parked before the stop causes only a warning.
+    // A message that was parked before the stop causes only a warning, and a message on the disk is not lost.
     const { held, parked, givenUp } = this.privateMessages.count(node);
     const isLost =
-      privateCount > parked || selectUnsaved(own, this.countSaved(node)).some((each) => this.isUnseen(each));
+      privateCount > parked + this.privateMessages.countStored(node) ||
+      selectUnsaved(own, this.countSaved(node)).some((each) => this.isUnseen(each));
     const isDefaultMode = !this.features.has('course mode');
     // A peer that has never begun a stop cannot have announced one.
     if (isDefaultMode && isLost && this.listPeers(node).some((peer) => !this.latest.has(peer))) {

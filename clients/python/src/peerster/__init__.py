@@ -39,6 +39,7 @@ from peerster.enums import (
     ProgramInterface,
     ProgramInterfaceName,
     SearchEndReason,
+    SendStatus,
     StrategyName,
     SyncMode,
 )
@@ -86,6 +87,7 @@ __all__ = [
     "GapReason",
     "History",
     "Hold",
+    "SendStatus",
     "Member",
     "MemberChange",
     "MemberChangeReason",

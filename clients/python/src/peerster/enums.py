@@ -106,6 +106,18 @@ class MessageKind(_StrEnum):
     """A notice to a reader of the whole log that retention has deleted older messages. It has no origin or text."""
 
 
+class SendStatus(_StrEnum):
+    """The status of a private message at its sender."""
+
+    UNSPECIFIED = "unspecified"
+    PENDING = "pending"
+    """The node keeps sending the message, which may already have arrived."""
+    ACKNOWLEDGED = "acknowledged"
+    """The destination has stored the message."""
+    GIVEN_UP = "given_up"
+    """The node no longer sends the message, which may have arrived or may still arrive."""
+
+
 class GapReason(_StrEnum):
     """The reason why a node skipped rumors."""
 

@@ -25,6 +25,7 @@ from peerster.enums import (
     PeerDialect,
     PeerReachability,
     SearchEndReason,
+    SendStatus,
     SyncMode,
 )
 
@@ -64,6 +65,8 @@ class Message:
         node: Name of the node that accepted the message. Set only by ``Network.watch``.
         epoch: Sequence that ``id`` belongs to. It changes whenever the origin starts. None in the course mode.
         best_effort: Whether this is a private message that was sent with ``best_effort``. It is not in the log.
+        send_status: Status of a private message that this node has sent. Set only by ``Node.messages``, and not in the
+            course mode.
     """
 
     kind: MessageKind
@@ -81,6 +84,7 @@ class Message:
     data: bytes | None = None
     topic: str = ""
     best_effort: bool = False
+    send_status: SendStatus | None = field(default=None, compare=False)
 
     def __repr__(self) -> str:
         node = f", node={self.node!r}" if self.node else ""

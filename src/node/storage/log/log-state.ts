@@ -1,8 +1,11 @@
-// The state that a log's records add up to: the next position, the metadata and each origin's next ID. Each segment
-// starts with a snapshot of this state, so that the state survives the deletion of older segments.
+// The state that a log's records add up to: the next position, the metadata, each origin's next ID and the keys of the
+// received private messages. Each segment starts with a snapshot of this state, so that the state survives the deletion
+// of older segments.
 
 import type { EntrySummary } from '../../../core/rumors/log-entry.js';
+import { DuplicateFilter } from '../../../core/unicast/duplicate-filter.js';
 import type { LogDisk } from './log-disk.js';
+import { readReceivedKeys } from './received-keys.js';
 import { MessageRecord, type MetadataRecord, RecordKind, readMetadata, readNextId } from './records.js';
 import { Segment } from './segment.js';
 import type { ChainedSegment } from './segment-chain.js';
@@ -23,6 +26,7 @@ export const FORGOTTEN_ID = 0;
 /** The state of a log after some of its records. */
 export class LogState {
   readonly metadata = new Map<string, string>();
+  readonly received = new DuplicateFilter();
   /**
    * The data behind `nextIds`. The values are mutable objects because calling `Map.set` for every message would
    * account for 10% of the startup time.
@@ -48,13 +52,16 @@ export class LogState {
   }
 
   /** Advances the state past one record. Returns the record's position, or undefined for a route rumor. */
-  add({ kind, origin, id }: EntrySummary): number | undefined {
+  add({ kind, origin, id, requestKey }: EntrySummary, receivedFrom?: string): number | undefined {
+    if (kind === 'private' && requestKey !== undefined && receivedFrom) this.received.add(origin, requestKey);
     // Private and simple messages have the ID 0.
     if (id > 0) this.setNextId(origin, id + 1);
     return kind === 'route' ? undefined : this.position++;
   }
 
-  readonly setMetadata = ({ key, value }: MetadataRecord): void => {
+  readonly setMetadata = (record: MetadataRecord): void => {
+    const { key, value } = record;
+    if (readReceivedKeys(record, this.received)) return;
     if (value === undefined) this.metadata.delete(key);
     else this.metadata.set(key, value);
   };
@@ -66,7 +73,7 @@ export class LogState {
     if (kind !== RecordKind.message) return undefined;
     // A message record embeds the metadata that must be saved atomically with it, such as the request ID of its send.
     this.record.open(body, this.setMetadata);
-    this.add(this.record);
+    this.add(this.record, this.record.receivedFrom);
     return this.record;
   }
 

@@ -3,6 +3,7 @@
 import type { PeersterError } from '../../../core/protocol/errors.js';
 import type { LogFile } from './log-disk.js';
 import type { LogState } from './log-state.js';
+import { encodeReceivedKeys } from './received-keys.js';
 import {
   encodeMetadata,
   encodeNextId,
@@ -113,12 +114,15 @@ export class RecordGroup {
 /** Adds the records that start a segment: the segment's place in the log, each origin's next ID and all metadata. */
 export function writeSnapshot(
   group: RecordGroup,
-  { position, nextIds, metadata }: LogState,
+  { position, nextIds, metadata, received }: LogState,
   startFields: Omit<SegmentStart, 'position' | 'snapshotRecords'>,
+  retentionBytes?: number,
 ): SegmentStart {
-  const start = { ...startFields, position, snapshotRecords: nextIds.size + metadata.size };
+  const keys = encodeReceivedKeys(received, retentionBytes);
+  const start = { ...startFields, position, snapshotRecords: nextIds.size + metadata.size + keys.length };
   group.add(RecordKind.start, encodeSegmentStart(start));
   for (const [origin, nextId] of nextIds) group.add(RecordKind.nextId, encodeNextId(origin, nextId));
   for (const [key, value] of metadata) group.add(RecordKind.metadata, encodeMetadata({ key, value }));
+  for (const record of keys) group.add(RecordKind.metadata, encodeMetadata(record));
   return start;
 }

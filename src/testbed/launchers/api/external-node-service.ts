@@ -89,6 +89,7 @@ export function createExternalNodeService(
     downloadFile: (request, call) => download(files, request, call),
     readFile: ({ metahash }) => files.read(metahash),
     cancelDownload: unsupported(() => 'does not support canceling a download'),
+    giveUpMessages: unsupported(() => 'does not support giving up private messages'),
     deleteFile: unsupported(() => 'does not support deleting a file'),
     getVersionVector: () => getVersionVector(context),
     awaitRumors: (request, call) => awaitRumors(context, request, call),

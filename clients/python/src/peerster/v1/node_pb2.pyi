@@ -26,6 +26,34 @@ else:
 
 DESCRIPTOR: _descriptor.FileDescriptor
 
+class _SendStatus:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _SendStatusEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_SendStatus.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    SEND_STATUS_UNSPECIFIED: _SendStatus.ValueType  # 0
+    """Default value. Indicates that the field is not set."""
+    SEND_STATUS_PENDING: _SendStatus.ValueType  # 1
+    """The node keeps sending the message, which may already have arrived."""
+    SEND_STATUS_ACKNOWLEDGED: _SendStatus.ValueType  # 2
+    """The destination has stored the message."""
+    SEND_STATUS_GIVEN_UP: _SendStatus.ValueType  # 3
+    """The node no longer sends the message, which may have arrived or may still arrive."""
+
+class SendStatus(_SendStatus, metaclass=_SendStatusEnumTypeWrapper):
+    """The state of a private message at its sender."""
+
+SEND_STATUS_UNSPECIFIED: SendStatus.ValueType  # 0
+"""Default value. Indicates that the field is not set."""
+SEND_STATUS_PENDING: SendStatus.ValueType  # 1
+"""The node keeps sending the message, which may already have arrived."""
+SEND_STATUS_ACKNOWLEDGED: SendStatus.ValueType  # 2
+"""The destination has stored the message."""
+SEND_STATUS_GIVEN_UP: SendStatus.ValueType  # 3
+"""The node no longer sends the message, which may have arrived or may still arrive."""
+Global___SendStatus: _TypeAlias = SendStatus  # noqa: Y015
+
 class _MessageKind:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -481,7 +509,7 @@ class SendMessageRequest(_message.Message):
     - FAILED_PRECONDITION (MESSAGE_DISCARDED): The message was published, but `min_replicas` cannot be confirmed,
       because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
       Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message. For a private
-      message, this node has restarted or given the message up, and this error, CLOSED and TIMED_OUT have the metadata
+      message, this node has given the message up or has lost its status, and this error, CLOSED and TIMED_OUT have the metadata
       `destination` instead of `id`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
     - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
@@ -523,19 +551,20 @@ class SendMessageRequest(_message.Message):
     In a NetworkService network with nodes that lack route discovery, the destination announces a route instead, and
     the call waits for that route until its deadline.
 
-    The call waits for delivery only if `min_replicas` is 2. While the node runs, it keeps the message until the
-    destination acknowledges it. In the course mode, it gives up after three attempts. While 256 private messages or
-    448 KiB are on their way to the destination, the call waits as for a full backlog. If as many are waiting for an
-    unreachable destination, the call fails at once.
+    The call waits for delivery only if `min_replicas` is 2. The node keeps the message until the destination
+    acknowledges it, across restarts if the node has a data directory. The destination delivers this node's messages
+    once and in order. In the course mode, there is no order, and the node gives up after three attempts. While 256
+    private messages or 448 KiB are on their way to the destination, the call waits as for a full backlog. If as many
+    are waiting for an unreachable destination, or 32 MiB for all of them, a call for that destination fails at once.
     """
     request_id: _builtins.str
     """Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, payload, topic and
     destination returns the original response and does not publish the message again. The node keeps the last 4,096
     request IDs, and persists them if it has a data directory. Except in the course mode, a retry at a node that has
     lost these IDs returns a new rumor ID, but no node delivers the message twice within its last 65,536 messages.
-    That does not apply to private messages. A wait for either copy succeeds once that copy has arrived. The hidden
-    copy takes up a log offset, so clients see a jump in the offsets. With a `--retention-size` below 8 MiB, only one
-    request ID per 2 KiB, and at least 64, survive a restart.
+    For a private message, the limit is the last 4,096 messages from this node. A wait for either copy succeeds once
+    that copy has arrived. The hidden copy of a rumor takes up a log offset, so clients see a jump in the offsets. With
+    a `--retention-size` below 8 MiB, only one request ID per 2 KiB, and at least 64, survive a restart.
     """
     min_replicas: _builtins.int
     """Optional. The number of distinct nodes that must have stored the message before the call returns, counting this
@@ -960,6 +989,7 @@ class NodeMessage(_message.Message):
     NODE_FIELD_NUMBER: _builtins.int
     EPOCH_FIELD_NUMBER: _builtins.int
     BEST_EFFORT_FIELD_NUMBER: _builtins.int
+    SEND_STATUS_FIELD_NUMBER: _builtins.int
     kind: Global___MessageKind.ValueType
     """The type of the message: rumor, simple, private, gap or reset."""
     origin: _builtins.str
@@ -1000,6 +1030,10 @@ class NodeMessage(_message.Message):
     """True for a private message that was sent with `best_effort`. Such a message is not in the log, so its `offset` is 0,
     and its `resume_token` marks the position that the watch has reached in the log.
     """
+    send_status: Global___SendStatus.ValueType
+    """The status of a private message that this node has sent. Only ListMessages sets this field. It is absent in the
+    course mode, and for messages that an earlier release has sent.
+    """
     @_builtins.property
     def gap(self) -> Global___Gap:
         """The skipped rumors of `origin`. Set only if `kind` is MESSAGE_KIND_GAP. A gap has an offset and a resume token like
@@ -1028,17 +1062,22 @@ class NodeMessage(_message.Message):
         node: _builtins.str = ...,
         epoch: _builtins.str | None = ...,
         best_effort: _builtins.bool = ...,
+        send_status: Global___SendStatus.ValueType | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap", "payload", b"payload", "text", b"text"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "_send_status", b"_send_status", "accept_time", b"accept_time", "data", b"data", "epoch", b"epoch", "gap", b"gap", "payload", b"payload", "send_status", b"send_status", "text", b"text"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "best_effort", b"best_effort", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text", "topic", b"topic"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_epoch", b"_epoch", "_send_status", b"_send_status", "accept_time", b"accept_time", "best_effort", b"best_effort", "data", b"data", "destination", b"destination", "epoch", b"epoch", "gap", b"gap", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "payload", b"payload", "received_from", b"received_from", "resume_token", b"resume_token", "send_status", b"send_status", "text", b"text", "topic", b"topic"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__epoch: _TypeAlias = _typing.Literal["epoch"]  # noqa: Y015
     _WhichOneofArgType__epoch: _TypeAlias = _typing.Literal["_epoch", b"_epoch"]  # noqa: Y015
+    _WhichOneofReturnType__send_status: _TypeAlias = _typing.Literal["send_status"]  # noqa: Y015
+    _WhichOneofArgType__send_status: _TypeAlias = _typing.Literal["_send_status", b"_send_status"]  # noqa: Y015
     _WhichOneofReturnType_payload: _TypeAlias = _typing.Literal["text", "data"]  # noqa: Y015
     _WhichOneofArgType_payload: _TypeAlias = _typing.Literal["payload", b"payload"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__epoch) -> _WhichOneofReturnType__epoch | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__send_status) -> _WhichOneofReturnType__send_status | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType_payload) -> _WhichOneofReturnType_payload | None: ...
 
@@ -2023,6 +2062,55 @@ class Heartbeat(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___Heartbeat: _TypeAlias = Heartbeat  # noqa: Y015
+
+@_typing.final
+class GiveUpMessagesRequest(_message.Message):
+    """Request message for NodeService.GiveUpMessages.
+
+    Errors:
+
+    - INVALID_ARGUMENT (INVALID_REQUEST): The destination is empty or is not a valid node name.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DESTINATION_FIELD_NUMBER: _builtins.int
+    destination: _builtins.str
+    """Required. The name of the destination."""
+    def __init__(
+        self,
+        *,
+        destination: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["destination", b"destination"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GiveUpMessagesRequest: _TypeAlias = GiveUpMessagesRequest  # noqa: Y015
+
+@_typing.final
+class GiveUpMessagesResponse(_message.Message):
+    """Response message for NodeService.GiveUpMessages."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MESSAGE_COUNT_FIELD_NUMBER: _builtins.int
+    message_count: _builtins.int
+    """The number of messages that were pending."""
+    def __init__(
+        self,
+        *,
+        message_count: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message_count", b"message_count"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GiveUpMessagesResponse: _TypeAlias = GiveUpMessagesResponse  # noqa: Y015
 
 @_typing.final
 class RemovePeerRequest(_message.Message):
@@ -3969,8 +4057,8 @@ class ShutdownResponse(_message.Message):
     NOTES_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """A warning if the node has stopped with messages that may be lost, for example private messages that were parked for
-        an unreachable destination. Clients should show these notes to the user.
+        """A warning if the node has stopped with messages that may be lost, for example private messages to an unreachable
+        destination that are not on its disk. Clients should show these notes to the user.
         """
 
     def __init__(

@@ -66,6 +66,11 @@ class NodeServiceStub:
                 request_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
                 _registered_method=True)
+        self.GiveUpMessages = channel.unary_unary(
+                '/peerster.v1.NodeService/GiveUpMessages',
+                request_serializer=peerster_dot_v1_dot_node__pb2.GiveUpMessagesRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.GiveUpMessagesResponse.FromString,
+                _registered_method=True)
         self.RemovePeer = channel.unary_unary(
                 '/peerster.v1.NodeService/RemovePeer',
                 request_serializer=peerster_dot_v1_dot_node__pb2.RemovePeerRequest.SerializeToString,
@@ -253,6 +258,18 @@ class NodeServiceServicer:
 
         Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
         peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GiveUpMessages(self, request, context):
+        """Gives up all private messages to one destination that the node is still sending.
+
+        A node never gives up a message because of its age. Use this call if the destination will not return, or if a
+        message that the path cannot carry holds up the later ones. A given-up message may still arrive, out of order.
+
+        Fails with INVALID_ARGUMENT if the name is invalid. See GiveUpMessagesRequest for details.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -542,6 +559,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     request_deserializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.SerializeToString,
             ),
+            'GiveUpMessages': grpc.unary_unary_rpc_method_handler(
+                    servicer.GiveUpMessages,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.GiveUpMessagesRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.GiveUpMessagesResponse.SerializeToString,
+            ),
             'RemovePeer': grpc.unary_unary_rpc_method_handler(
                     servicer.RemovePeer,
                     request_deserializer=peerster_dot_v1_dot_node__pb2.RemovePeerRequest.FromString,
@@ -812,6 +834,33 @@ class NodeService:
             '/peerster.v1.NodeService/BatchSendMessages',
             peerster_dot_v1_dot_node__pb2.BatchSendMessagesRequest.SerializeToString,
             peerster_dot_v1_dot_node__pb2.BatchSendMessagesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GiveUpMessages(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/peerster.v1.NodeService/GiveUpMessages',
+            peerster_dot_v1_dot_node__pb2.GiveUpMessagesRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.GiveUpMessagesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -95,6 +95,14 @@ class NodeServiceStub:
     Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
     peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
     """
+    GiveUpMessages: _grpc.UnaryUnaryMultiCallable[_node_pb2.GiveUpMessagesRequest, _node_pb2.GiveUpMessagesResponse]
+    """Gives up all private messages to one destination that the node is still sending.
+
+    A node never gives up a message because of its age. Use this call if the destination will not return, or if a
+    message that the path cannot carry holds up the later ones. A given-up message may still arrive, out of order.
+
+    Fails with INVALID_ARGUMENT if the name is invalid. See GiveUpMessagesRequest for details.
+    """
     RemovePeer: _grpc.UnaryUnaryMultiCallable[_node_pb2.RemovePeerRequest, _node_pb2.RemovePeerResponse]
     """Removes a peer from the node.
 
@@ -321,6 +329,14 @@ class NodeServiceAsyncStub(NodeServiceStub):
 
     Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
     peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
+    """
+    GiveUpMessages: _aio.UnaryUnaryMultiCallable[_node_pb2.GiveUpMessagesRequest, _node_pb2.GiveUpMessagesResponse]  # type: ignore[assignment]
+    """Gives up all private messages to one destination that the node is still sending.
+
+    A node never gives up a message because of its age. Use this call if the destination will not return, or if a
+    message that the path cannot carry holds up the later ones. A given-up message may still arrive, out of order.
+
+    Fails with INVALID_ARGUMENT if the name is invalid. See GiveUpMessagesRequest for details.
     """
     RemovePeer: _aio.UnaryUnaryMultiCallable[_node_pb2.RemovePeerRequest, _node_pb2.RemovePeerResponse]  # type: ignore[assignment]
     """Removes a peer from the node.
@@ -581,6 +597,20 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
 
         Fails with INVALID_ARGUMENT if the batch or a payload is empty or too large, and with RESOURCE_EXHAUSTED if the
         peers or the disk do not catch up in time. See BatchSendMessagesRequest for the error reasons.
+        """
+
+    @_abc_1.abstractmethod
+    def GiveUpMessages(
+        self,
+        request: _node_pb2.GiveUpMessagesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_node_pb2.GiveUpMessagesResponse, _abc.Awaitable[_node_pb2.GiveUpMessagesResponse]]:
+        """Gives up all private messages to one destination that the node is still sending.
+
+        A node never gives up a message because of its age. Use this call if the destination will not return, or if a
+        message that the path cannot carry holds up the later ones. A given-up message may still arrive, out of order.
+
+        Fails with INVALID_ARGUMENT if the name is invalid. See GiveUpMessagesRequest for details.
         """
 
     @_abc_1.abstractmethod

@@ -1306,7 +1306,7 @@ class ExternalProgram(_message.Message):
     - A crash sends SIGKILL, and the node can restart only without its state. A pause sends SIGSTOP, and its end SIGCONT.
     - Adding a link sends each node an empty Status from the other, so the nodes must support peer discovery. Removing a
       link drops all packets on it, although the nodes keep sending.
-    - AddPeer, RemovePeer, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
+    - AddPeer, RemovePeer, GiveUpMessages, CancelSearch, CancelDownload and DeleteFile fail with UNIMPLEMENTED.
     """
 
     DESCRIPTOR: _descriptor.Descriptor

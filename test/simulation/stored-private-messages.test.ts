@@ -1,0 +1,86 @@
+// Tests what a data directory preserves of private messages once retention has deleted them.
+
+import { expect, test } from 'vitest';
+import { LIMITS } from '../../src/core/protocol/limits.js';
+import { privateMessage } from '../../src/core/protocol/packet.js';
+import { settings } from '../../src/core/protocol/settings.js';
+import { DuplicateFilter, duplicateKeyOf } from '../../src/core/unicast/duplicate-filter.js';
+import { encodeReceivedKeys, readReceivedKeys } from '../../src/node/storage/log/received-keys.js';
+import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
+import { linksBetween } from '../support/graphs.js';
+import { Simulator } from '../support/simulator.js';
+
+const DISKS = {
+  readLatency: 0,
+  syncLatency: { min: 1, max: 1 },
+  powerLoss: 0,
+  bitFlips: 0,
+  syncErrors: 0,
+  capacity: Number.POSITIVE_INFINITY,
+  retentionSize: 16_384,
+};
+
+/** Lets node 0 send a private message to node 1, whose replies are lost until `deleteAndRestart` ends. */
+function sendWithoutAck() {
+  const events: string[] = [];
+  let isCut = false;
+  const network = new Simulator({
+    links: linksBetween(3, [0, 1, 1, 2]),
+    seed: 1,
+    settings: settings({}),
+    disks: DISKS,
+    linkRule: (from, to) => (isCut && from === 1 && to === 0 ? DROP : PASS),
+    observer: {
+      wants: (kind) => kind === 'private' || kind === 'route-repair',
+      onEvent(_at, _node, event) {
+        if (event.kind === 'private') events.push('delivered');
+        if (event.kind === 'route-repair' && event.step === 'undelivered') events.push('given up');
+      },
+    },
+  });
+  network.publish(1, 'here');
+  network.run(3_000);
+  isCut = true;
+  const position = network.act(0, ({ services }) => services.sendPrivate('once', network.node(1).name));
+  network.run(100);
+  const deleteAndRestart = (node: number): void => {
+    for (let count = 0; count < 100; count++) {
+      network.publish(node, 'x'.repeat(1_000));
+      network.run(500);
+    }
+    expect(network.node(node).log.oldest).toBeGreaterThan(position + 1);
+    network.stopNode(node);
+    network.startNode(node, 'lost');
+    isCut = false;
+    network.run(60_000);
+  };
+  return { network, events, deleteAndRestart };
+}
+
+test('a restarted destination recognizes the copy of a message that retention has deleted', () => {
+  const { network, events, deleteAndRestart } = sendWithoutAck();
+  deleteAndRestart(1);
+  expect([events, network.node(0).unconfirmedPrivateMessages.destinations]).toEqual([['delivered'], []]);
+});
+
+test('a restarted sender reports once that it gives up a message that retention has deleted', () => {
+  const { network, events, deleteAndRestart } = sendWithoutAck();
+  deleteAndRestart(0);
+  network.stopNode(0);
+  network.startNode(0, 'lost');
+  network.run(1_000);
+  expect(events).toEqual(['delivered', 'given up']);
+});
+
+test('the duplicate key, which nodes exchange and store, does not change', () => {
+  expect(duplicateKeyOf(privateMessage('a', 7, 'Zoë', 'b', 1))).toBe(8_026_931_834_754_216);
+});
+
+test('a small retention size shortens only the keys of the busiest origin', () => {
+  const [filter, restored] = [new DuplicateFilter(), new DuplicateFilter()];
+  filter.add('quiet', Number.MAX_SAFE_INTEGER);
+  for (let key = 1; key <= LIMITS.privateMessageIds; key++) filter.add('busy', key);
+  for (const record of encodeReceivedKeys(filter, 1)) readReceivedKeys(record, restored);
+  expect(restored.has('quiet', Number.MAX_SAFE_INTEGER)).toBe(true);
+  expect([restored.has('busy', 1), restored.has('busy', LIMITS.privateMessageIds)]).toEqual([false, true]);
+});
