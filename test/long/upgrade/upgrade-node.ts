@@ -18,6 +18,12 @@ import type {
 /** Pause between the requests of a node's publisher. */
 const PUBLISH_INTERVAL_MS = 5;
 
+/** Pause between a node's private messages to one destination. */
+const PRIVATE_INTERVAL_MS = 25;
+
+/** Start of the text of the private messages that the nodes send throughout. */
+export const FLOW_PREFIX = 'flow ';
+
 type Request = DeepPartial<SendMessageRequest>;
 
 interface Run {
@@ -43,9 +49,11 @@ export class UpgradeNode {
   /** The entries that the watcher has received in all runs. The raw RPC is used, because the client hides duplicates. */
   readonly watched: NodeMessage[] = [];
   readonly acknowledged: { readonly request: Request; readonly response: SendMessageResponse }[] = [];
+  /** The private messages that the node has accepted while it was publishing. */
+  readonly sentPrivately: { readonly text: string; readonly destination: string }[] = [];
   private run: Run | undefined;
   private watching: Promise<void> | undefined;
-  private publishing: Promise<void> | undefined;
+  private publishing: Promise<unknown> | undefined;
   private isPublishing = false;
   /** The publisher's unacknowledged request. If a stop interrupts the request, the next program receives the retry. */
   private pending: Request | undefined;
@@ -100,9 +108,11 @@ export class UpgradeNode {
     this.run?.child.kill('SIGKILL');
   }
 
-  startPublishing(): void {
+  /** Also sends private messages to `destinations`, even while they are down. */
+  startPublishing(destinations: readonly UpgradeNode[]): void {
     this.isPublishing = true;
-    this.publishing = this.supervise('publisher', this.publish());
+    const tasks = [this.publish(), ...destinations.map(({ name }) => this.sendPrivately(name))];
+    this.publishing = Promise.all(tasks.map((task) => this.supervise('publisher', task)));
   }
 
   async stopPublishing(): Promise<void> {
@@ -132,6 +142,20 @@ export class UpgradeNode {
         this.pending = undefined;
         await sleep(PUBLISH_INTERVAL_MS);
       }
+  }
+
+  private async sendPrivately(destination: string): Promise<void> {
+    while (this.isPublishing) {
+      const message = { text: `${FLOW_PREFIX}${this.name}-${++this.requestCount}`, destination };
+      try {
+        await this.api.sendMessage(message);
+        this.sentPrivately.push(message);
+      } catch (error) {
+        // A node refuses messages to a member that has left, and to a destination for which too many are parked.
+        if (!String(error).includes('no route to')) throw error;
+      }
+      await sleep(PRIVATE_INTERVAL_MS);
+    }
   }
 
   private async watch(): Promise<void> {
