@@ -119,6 +119,7 @@ export async function openNetwork(
       engine,
       faults,
       links,
+      paths: schedule.paths,
       random,
       members,
       strategyFailure,

@@ -25,8 +25,9 @@ export interface TimedCommand {
   readonly at: number;
   /**
    * The action to execute. `settle` lets earlier commands at the same time take effect before the next command runs.
+   * A function is a command that the caller implements and records itself.
    */
-  readonly action: TimelineAction | 'settle';
+  readonly action: TimelineAction | 'settle' | (() => Promise<unknown>);
 }
 
 /** Called when an action starts, with the node's index and the text if it publishes. Returns the callback for its end. */
@@ -120,11 +121,11 @@ export class TimelineExecutor {
       // Reserve fault IDs now instead of when each fault starts. A replay does not list faults in the order in which
       // they were submitted, so assigning the IDs later would give different IDs than in the original run.
       const action =
-        given !== 'settle' && given.do === 'fault'
+        typeof given === 'object' && given.do === 'fault'
           ? { ...given, fault: this.faults.withReservedId(given.fault) }
           : given;
       const act = (): void => {
-        if (action !== 'settle' && !this.isOutdated(action)) onDue(action);
+        if (typeof action === 'object' && !this.isOutdated(action)) onDue(action);
         this.checkAndExecute(action);
       };
       if (at > 0 || hasSettled) this.scheduleExactly(now + at, act, 'as command');
@@ -138,8 +139,8 @@ export class TimelineExecutor {
    * Executes an action without validating it first, and calls `onStart` unless the action is outdated. Errors are passed
    * to `onFailure`, so the promise never rejects.
    */
-  runNow(action: TimelineAction, onStart: () => void): Promise<void> {
-    if (!this.isOutdated(action)) onStart();
+  runNow(action: TimelineAction, onStart?: () => void): Promise<void> {
+    if (!this.isOutdated(action)) onStart?.();
     this.pending++;
     return this.execute(action);
   }
@@ -186,6 +187,10 @@ export class TimelineExecutor {
       this.pending--;
       return this.engine.time.settle();
     }
+    if (typeof action === 'function') {
+      this.pending--;
+      return void action().catch((error: unknown) => this.reportInvalid(now, error));
+    }
     // Skip planning for actions that heal specific faults. `ActiveFaults` validates them anyway, and planning would
     // copy every active fault.
     const isHealOfSome = action.do === 'heal' && action.ids.length > 0;
@@ -196,9 +201,13 @@ export class TimelineExecutor {
       if (end !== undefined) this.scheduleExactly(now + end.at, () => void this.execute(end.action), 'before commands');
     } catch (error) {
       this.pending--;
-      const reason = (error instanceof PeersterError && error.metadata['description']) || messageOf(error);
-      this.onFailure(new Error(`at ${Math.round(now)} ms: ${reason}`, { cause: error }));
+      this.reportInvalid(now, error);
     }
+  }
+
+  private reportInvalid(at: number, error: unknown): void {
+    const reason = (error instanceof PeersterError && error.metadata['description']) || messageOf(error);
+    this.onFailure(new Error(`at ${Math.round(at)} ms: ${reason}`, { cause: error }));
   }
 
   /** Reports whether the action ends a fault that was already healed or never started. */

@@ -3,7 +3,7 @@
 import type { Random } from '../../core/protocol/random.js';
 import { planChurn } from './churn/churn.js';
 import { isSelfOrganizing } from './membership.js';
-import { planMobility } from './mobility/plan-mobility.js';
+import { type MovementPath, planMobility } from './mobility/plan-mobility.js';
 import type { Scenario, ScenarioTopology } from './scenario.js';
 import { stableNames } from './stable-names.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
@@ -15,6 +15,7 @@ interface ScenarioPlan {
   readonly topology: ScenarioTopology;
   /** The scenario's timeline entries plus the entries that mobility and churn generate, unsorted. */
   readonly entries: readonly TimelineEntry[];
+  readonly paths: readonly MovementPath[];
 }
 
 /**
@@ -38,6 +39,7 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
   const { topology } = scenario;
   return {
     topology: moved === undefined || typeof topology === 'string' ? topology : [...topology, ...moved.links],
+    paths: moved?.paths ?? [],
     entries: [
       ...scenario.timeline,
       ...(moved?.entries ?? []).map((entry) => ({ ...entry, source: 'mobility' as const })),

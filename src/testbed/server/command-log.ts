@@ -88,17 +88,11 @@ export class CommandLog {
         (term) =>
           `cannot replay a network that was started from the command line; create the network with ${term('CreateNetwork')} instead`,
       );
-    if (commands.length > MAX_COMMANDS) {
-      const changes = commands.filter(({ command }) => command.$case === 'link' || command.$case === 'unlink').length;
-      const advice =
-        request.radioRange === undefined
-          ? ''
-          : `, including ${changes} link changes, because each link that a moving node gains or loses counts as a command; move fewer nodes, or repeat the run with the same seed`;
+    if (commands.length > MAX_COMMANDS)
       throw new PeersterError(
         'INVALID_STATE',
-        `cannot replay this network: it has received more than ${MAX_COMMANDS} commands${advice}`,
+        `cannot replay this network: it has received more than ${MAX_COMMANDS} commands`,
       );
-    }
     return { request, commands: this.withSettleCommands() };
   }
 

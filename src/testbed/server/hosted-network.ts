@@ -26,6 +26,7 @@ import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { CommandLog } from './command-log.js';
 import { Trace } from './failure-report/trace.js';
 import { createUnmeasuredBudget, type MemoryAccount } from './memory/memory-budget.js';
+import type { MobilityPositions } from './mobility-positions.js';
 import { NetworkEventLog } from './network-event-log.js';
 import { createAllNodesMethods } from './node-calls/all-nodes.js';
 import { LatestOrigins } from './node-calls/latest-origins.js';
@@ -90,6 +91,8 @@ export class HostedNetwork {
   readonly randomFaults: RandomFaultInjector;
   /** The positions of the nodes. Undefined if the network has no radio range. */
   readonly radio: Radio | undefined;
+  /** The positions of the nodes that a network file moves. Undefined if the file has no paths. */
+  mobility: MobilityPositions | undefined;
   /** The end of the run. Undefined unless the request asked for one. */
   end: RunEnd | undefined;
   readonly shrinking: ShrinkHooks = {};

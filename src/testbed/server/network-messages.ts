@@ -26,7 +26,7 @@ import type { FieldDefinition, KindDefinition } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import type { HostedNetwork } from './hosted-network.js';
-import { checkUnambiguous, readNodePatterns } from './select-nodes.js';
+import { checkUnambiguous, readNodePatterns, resolveNodeIndex } from './select-nodes.js';
 import type { TimedFault } from './timed-faults.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {
@@ -52,13 +52,15 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     membership: engine.membership !== undefined,
     encrypted: network.scenario.encrypted,
     radioRange: hosted.radio?.range,
+    mobilityRange: hosted.mobility?.range,
     topology: hosted.topology,
     endTime: hosted.end && toDuration(hosted.end.at),
     recording: hosted.request?.recording,
   };
 }
 
-export function toNetworkNodeMessage({ engine, network, radio }: HostedNetwork, node: number): api.NetworkNode {
+export function toNetworkNodeMessage(hosted: HostedNetwork, node: number): api.NetworkNode {
+  const { engine, network, radio, mobility } = hosted;
   return {
     name: engine.names[node] as string,
     state: stringToEnum(api.NodeState, engine.state(node)),
@@ -66,7 +68,7 @@ export function toNetworkNodeMessage({ engine, network, radio }: HostedNetwork, 
     uiAddress: engine.uiAddress(node) ?? '',
     linkCount: engine.state(node) === 'removed' ? 0 : engine.neighbors(node).size,
     failure: network.evidence.failedNodes.get(node) ?? '',
-    position: radio?.positionOf(node),
+    position: (radio ?? mobility)?.positionOf(node),
   };
 }
 
@@ -149,20 +151,23 @@ export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry
   }));
 }
 
-/** Converts the entries of a replay, which can also have fractional times, `settle` actions and recorded requests. */
-export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
+/** Converts the entries of a replay, which can also have fractional times, `settle`, moves and recorded requests. */
+export function readReplay(hosted: HostedNetwork, entries: readonly api.TimelineEntry[]): TimedCommand[] {
   return readEach(entries, ({ at, action }) => ({
     at: at === undefined ? 0 : toMilliseconds(at, 'at'),
-    action: readReplayAction(engine, action, random),
+    action: readReplayAction(hosted, action),
   }));
 }
 
 function readReplayAction(
-  engine: Engine,
+  { engine, radio, random }: HostedNetwork,
   command: api.TimelineEntry['action'],
-  random: Random,
 ): TimedCommand['action'] {
   if (command?.$case === 'settle') return 'settle';
+  if (command?.$case === 'move' && radio !== undefined && engine.time.isVirtual) {
+    const { node, x, y, speed } = command.value;
+    return async () => radio.move(resolveNodeIndex(engine, node), { x, y }, speed);
+  }
   if (command?.$case !== 'publish' || command.value.request === undefined || !engine.time.isVirtual)
     return readAction(engine, command, random);
   const { node, text, request } = command.value;
@@ -195,6 +200,8 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
   if (command === undefined) throw invalidRequest('an action is required');
   if (command.$case === 'settle')
     throw invalidRequest('the settle action is allowed only in a replay; set defer_validation to run a replay');
+  if (command.$case === 'move')
+    throw invalidRequest('the move action is allowed only in the replay of an emulated network that has a radio range');
   if (command.$case === 'publish' && command.value.request !== undefined)
     throw invalidRequest('a recorded request is allowed only in the replay of an emulated network; omit the request');
   if (command.$case === 'fault') {

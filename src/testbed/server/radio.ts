@@ -1,17 +1,19 @@
 // Movement in a running network that has a radio range. MoveNode in network.proto describes the rules for users.
 //
-// Positions exist only here. The engine, reports and replays see the resulting `link` and `unlink` actions. The links of
-// a node are updated when the node is placed, at each step of the mobility model while it travels, and when it arrives.
+// The engine and reports see only the resulting `link` and `unlink` actions. A replay records the moves, and derives the
+// links again. The links of a node are updated when the node is placed, at each step of the mobility model while it
+// travels, and when it arrives.
 
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { formatSeconds } from '../checker/format.js';
 import type { Engine } from '../engines/engine.js';
+import type { TimelineExecutor } from '../runner/timeline-executor.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { distance, isWithin, PathPosition, type Point, RangeGrid } from '../scenario/mobility/geometry.js';
 import { MOBILITY_FIELDS } from '../scenario/mobility/plan-mobility.js';
 import { formatNames } from '../scenario/node-patterns.js';
-import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
+import type { CommandLog } from './command-log.js';
 import type { NetworkEventLog } from './network-event-log.js';
 
 const STEP_MS = MOBILITY_FIELDS.step.default;
@@ -25,7 +27,8 @@ interface RadioHost {
   readonly engine: Engine;
   readonly eventLog: NetworkEventLog;
   readonly closing: AbortSignal;
-  runAction(action: TimelineAction): Promise<void>;
+  readonly commands: CommandLog;
+  readonly network: { readonly timeline: TimelineExecutor };
   runInTurn(change: () => Promise<void>): void;
 }
 
@@ -71,6 +74,7 @@ export class Radio {
     const previous = this.positionOf(node);
     const start = previous ?? { x, y };
     const travelMs = this.measureTravel(node, start, { x, y }, speed);
+    this.hosted.commands.add({ $case: 'move', value: { node: this.hosted.engine.names[node] as string, x, y, speed } });
     const arrival = roundToMicroseconds(now + travelMs);
     const end = [arrival, x, y];
     this.setPath(node, new PathPosition(travelMs === 0 ? end : [now, start.x, start.y, ...end]));
@@ -157,9 +161,14 @@ export class Radio {
     });
   }
 
+  /** Schedules an update. It precedes the commands of the same instant, whether they come from a client or a replay. */
   private runAt(at: number, change: () => Promise<void>): () => void {
     const { hosted } = this;
-    return hosted.engine.time.at(at, () => void (hosted.closing.aborted || hosted.runInTurn(change)), 'as command');
+    return hosted.engine.time.at(
+      at,
+      () => void (hosted.closing.aborted || hosted.runInTurn(change)),
+      'before commands',
+    );
   }
 
   /** Updates the links of the given nodes. Virtual time does not wait for promises, so all changes start at once. */
@@ -192,6 +201,6 @@ export class Radio {
     others.contacts[isNear ? 'add' : 'delete'](node);
     if (isNear === engine.areLinked(node, other)) return undefined;
     const ends = [engine.names[node] as string, engine.names[other] as string] as const;
-    return this.hosted.runAction({ do: isNear ? 'link' : 'unlink', ends });
+    return this.hosted.network.timeline.runNow({ do: isNear ? 'link' : 'unlink', ends });
   }
 }

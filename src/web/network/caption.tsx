@@ -56,7 +56,7 @@ export function Caption({ session }: SessionProps) {
 }
 
 function describeUsage({ model }: NetworkSession): string {
-  const drag = model.radioRange === undefined ? '' : ' Drag a node to move it.';
+  const drag = model.hasMovableNodes ? ' Drag a node to move it.' : '';
   return areSidePanelsOpen.value
     ? `Select a link to cut or heal it. Select a node to crash, pause or inspect it.${drag}`
     : `Click a node to start a rumor, or click a link to cut or heal it.${drag}`;
@@ -77,7 +77,7 @@ export function RunFacts({ session: { model } }: SessionProps) {
   return <p class="run-facts quiet">{facts.filter(Boolean).join(' · ')}</p>;
 }
 
-function describeShape({ topology, join, radioRange }: Network): string {
+function describeShape({ topology, join, mobilityRange, radioRange = mobilityRange }: Network): string {
   if (radioRange !== undefined) return `Radio range: ${radioRange}`;
   return `Topology: ${join.length > 0 ? 'self-organizing' : topology || 'custom'}`;
 }

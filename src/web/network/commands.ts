@@ -171,8 +171,8 @@ export function addNodes(session: NetworkSession, count: number, neighbors: numb
   let names: readonly string[] = [];
   const add = async (request: { network: string; nodes: typeof nodes; requestId: string }): Promise<void> => {
     names = (await api.networks.addNodes(request)).nodes.map(({ name }) => name);
-    if (model.radioRange === undefined) return;
-    const distance = NEW_NODE_DISTANCE * model.radioRange;
+    if (!model.hasMovableNodes) return;
+    const distance = NEW_NODE_DISTANCE * (model.radioRange as number);
     const anchors = model.changes.states.flatMap((state, node) => (state === 'up' && model.positionOf(node)) || []);
     for (const node of names) {
       const { x, y } = anchors[Math.floor(Math.random() * anchors.length)] ?? { x: 0, y: 0 };

@@ -260,7 +260,7 @@ const MAX_NEW_NODES = 100;
 /** Form that adds nodes and links them to random neighbors. */
 function AddNodesForm({ session }: { readonly session: NetworkSession }) {
   const [count, choice] = [useSignal('1'), useSignal('2')];
-  const choosesLinks = !session.model.isSelfOrganizing && session.model.radioRange === undefined;
+  const choosesLinks = !session.model.isSelfOrganizing && !session.model.hasMovableNodes;
   const add = (): Promise<void> => addNodes(session, Number(count.value), choosesLinks ? Number(choice.value) : 0);
   return (
     <CommandForm class="fields" label="Add" onCommand={add}>

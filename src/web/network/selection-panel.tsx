@@ -147,7 +147,7 @@ function PositionForm({ session, node }: SelectedNodeProps) {
   const position = session.model.positionOf(node);
   const format = (value: number | undefined): string => (value === undefined ? '' : `${Number(value.toFixed(2))}`);
   const { x = format(position?.x), y = format(position?.y) } = typed.value;
-  if (!session.model.canChange)
+  if (!session.model.canChange || !session.model.hasMovableNodes)
     return position === undefined ? null : <p>{`Position: ${format(position.x)}, ${format(position.y)}`}</p>;
   const move = async (): Promise<void> => {
     await moveNode(session, node, { x: Number(x), y: Number(y) });

@@ -1,10 +1,11 @@
 // Tests MoveNode: placement, travel, its combination with other commands, and replays.
 
 import { describe, expect, onTestFailed, test } from 'vitest';
-import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { faults, Network, type NetworkOptions } from '../../../clients/typescript/src/index.js';
 import { toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { Random } from '../../../src/core/protocol/random.js';
+import { NetworkEventKind } from '../../../src/gen/peerster/v1alpha/network.js';
 import { connectInProcess } from '../../../src/testbed/server/in-process-connection.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { startTestServer } from './test-server.js';
@@ -183,12 +184,56 @@ describe('MoveNode', () => {
       await again.rpc.runTimeline({ entries: replay?.actions ?? [], deferValidation: true });
       await again.rpc.advance({ duration: replay?.endTime ?? toDuration(0) });
       expect([omitted, (await again.rpc.getReport({})).digest]).toEqual([[], replay?.digest]);
+      expect(await positionsOf(again)).toEqual(points);
     },
   );
 
-  test('GetReplay names the link changes if they exceed the limit of a replay', { tags: ['slow'] }, async () => {
-    await using network = await start(Array(51).fill(0));
-    for (let count = 0; count < 180; count++) await network.move('n1', count % 2 === 0 ? 500 : 0, 0);
-    await expect(network.rpc.getReplay({})).rejects.toThrow(/10001 link changes, because each link that a moving node/);
+  test('a replay records moves instead of the link changes that they cause', async () => {
+    await using network = await start(Array(5).fill(0));
+    await network.move('n1', 500, 0);
+    const { replay } = await network.rpc.getReplay({});
+    const commands = replay?.actions.map(({ action }) => action?.$case).filter((kind) => kind !== 'settle');
+    expect(commands).toEqual(Array(6).fill('move'));
+  });
+
+  test('a move in a timeline requires a replay, and an invalid move in a replay is a failure', async () => {
+    await using network = await start([0]);
+    const entries = [{ action: { $case: 'move', value: { node: 'n7', x: 0, y: 0, speed: 0 } } } as const];
+    await expect(network.rpc.runTimeline({ entries })).rejects.toThrow('allowed only in the replay');
+    await network.rpc.runTimeline({ entries, deferValidation: true });
+    expect((await network.info()).network?.failure).toContain('n7');
+  });
+});
+
+describe('the positions of a network with mobility', () => {
+  const FILE = `
+nodes: [a, b]
+warmUp: 1 s
+mobility: { range: 100, until: 8 s, move: { paths: [{ node: a, waypoints: [[0, 0, 0], [10 s, 100, 0]] }] } }`;
+
+  test('a node follows its path from the end of the warm-up until the movement ends', async () => {
+    const shape = { $case: 'networkFile', value: FILE } as const;
+    await using network = await Network.create(connectInProcess(), { shape });
+    const seen = [];
+    for (const ms of [500, 2_500, 20_000]) {
+      await network.advance(ms);
+      seen.push(await positionsOf(network));
+    }
+    expect(seen).toEqual([0, 20, 80].map((x) => [{ x, y: 0 }, undefined]));
+    await expect(network.move('a', 0, 0)).rejects.toThrow('follow a network file');
+
+    const request = { fromBeginning: true, filter: { kinds: [NetworkEventKind.NETWORK_EVENT_KIND_MOVE] } };
+    for await (const { event } of network.rpc.watchNetwork(request)) {
+      if (event?.$case !== 'batch') continue;
+      const legs = event.value.events.map(({ time, payload }) =>
+        payload?.$case === 'move' ? [fromDuration(time), payload.value.start?.x, payload.value.end?.x] : [],
+      );
+      expect(legs).toEqual([
+        [1_000, 0, 100],
+        [6_000, 50, 100],
+        [9_000, 80, 80],
+      ]);
+      break;
+    }
   });
 });

@@ -351,7 +351,10 @@ export enum NetworkEventKind {
   NETWORK_EVENT_KIND_TRACE = 6,
   /** NETWORK_EVENT_KIND_MEMBER - A member changed in a node's member list. */
   NETWORK_EVENT_KIND_MEMBER = 7,
-  /** NETWORK_EVENT_KIND_MOVE - MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them. */
+  /**
+   * NETWORK_EVENT_KIND_MOVE - A node was placed or started a journey, through MoveNode or the network file's `mobility`. With `mobility`, the
+   * event for a long journey is repeated. These events are sent only if `NetworkEventFilter.kinds` names them.
+   */
   NETWORK_EVENT_KIND_MOVE = 8,
   UNRECOGNIZED = -1,
 }
@@ -896,7 +899,14 @@ export interface Network {
     | Duration
     | undefined;
   /** The run that this network repeats. Unset if the network was created without `recording`. */
-  recording: Recording | undefined;
+  recording:
+    | Recording
+    | undefined;
+  /**
+   * The range of the network file's `mobility`. Unset unless that key gives the nodes positions. The nodes follow the
+   * file, so MoveNode is not available.
+   */
+  mobilityRange?: number | undefined;
 }
 
 /** A node in a network. */
@@ -916,7 +926,10 @@ export interface NetworkNode {
    * otherwise, for example after CrashNodes, Shutdown or an injected disk fault.
    */
   failure: string;
-  /** The current position of the node. Unset until MoveNode has placed the node, and after the node has been removed. */
+  /**
+   * The current position of the node. Unset if the node has been removed, or if neither MoveNode nor the network
+   * file's `mobility` has placed it.
+   */
   position: Position | undefined;
 }
 
@@ -1971,7 +1984,25 @@ export interface TimelineEntry {
      * preserve the order of commands that have the same timestamp. Requires `defer_validation`.
      */
     { $case: "settle"; value: boolean }
+    | //
+    /**
+     * Places or moves a node, as MoveNode does. Requires `defer_validation`, and an emulated network that has a
+     * `radio_range`.
+     */
+    { $case: "move"; value: MoveAction }
     | undefined;
+}
+
+/** A recorded call of MoveNode. */
+export interface MoveAction {
+  /** Required. The name of the node. */
+  node: string;
+  /** Optional. The first coordinate of the destination. */
+  x: number;
+  /** Optional. The second coordinate of the destination. */
+  y: number;
+  /** Optional. The distance per second of network time. If 0, the node is placed at once. */
+  speed: number;
 }
 
 /** Request message for NetworkService.RunTimeline. */
@@ -2613,7 +2644,7 @@ export interface MoveEvent {
   start:
     | Position
     | undefined;
-  /** The destination. */
+  /** The destination. Unset if the node no longer has a position, for example after a vehicle has left a trace. */
   end:
     | Position
     | undefined;
@@ -3321,6 +3352,7 @@ function createBaseNetwork(): Network {
     topology: "",
     endTime: undefined,
     recording: undefined,
+    mobilityRange: undefined,
   };
 }
 
@@ -3397,6 +3429,9 @@ export const Network: MessageFns<Network> = {
     }
     if (message.recording !== undefined) {
       Recording.encode(message.recording, writer.uint32(178).fork()).join();
+    }
+    if (message.mobilityRange !== undefined) {
+      writer.uint32(185).double(message.mobilityRange);
     }
     return writer;
   },
@@ -3590,6 +3625,14 @@ export const Network: MessageFns<Network> = {
             message.recording = Recording.decode(reader, reader.uint32());
             continue;
           }
+          case 23: {
+            if (tag !== 185) {
+              break;
+            }
+
+            message.mobilityRange = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3660,6 +3703,11 @@ export const Network: MessageFns<Network> = {
         ? Duration.fromJSON(object.end_time)
         : undefined,
       recording: isSet(object.recording) ? Recording.fromJSON(object.recording) : undefined,
+      mobilityRange: isSet(object.mobilityRange)
+        ? globalThis.Number(object.mobilityRange)
+        : isSet(object.mobility_range)
+        ? globalThis.Number(object.mobility_range)
+        : undefined,
     };
   },
 
@@ -3731,6 +3779,9 @@ export const Network: MessageFns<Network> = {
     if (message.recording !== undefined) {
       obj.recording = Recording.toJSON(message.recording);
     }
+    if (message.mobilityRange !== undefined) {
+      obj.mobilityRange = floatToJson(message.mobilityRange);
+    }
     return obj;
   },
 
@@ -3767,6 +3818,7 @@ export const Network: MessageFns<Network> = {
     message.recording = (object.recording !== undefined && object.recording !== null)
       ? Recording.fromPartial(object.recording)
       : undefined;
+    message.mobilityRange = object.mobilityRange ?? undefined;
     return message;
   },
 };
@@ -11125,6 +11177,9 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       case "settle":
         writer.uint32(104).bool(message.action.value);
         break;
+      case "move":
+        MoveAction.encode(message.action.value, writer.uint32(114).fork()).join();
+        break;
     }
     return writer;
   },
@@ -11246,6 +11301,14 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
             message.action = { $case: "settle", value: reader.bool() };
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.action = { $case: "move", value: MoveAction.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -11285,6 +11348,8 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
         ? { $case: "publish", value: PublishAction.fromJSON(object.publish) }
         : isSet(object.settle)
         ? { $case: "settle", value: globalThis.Boolean(object.settle) }
+        : isSet(object.move)
+        ? { $case: "move", value: MoveAction.fromJSON(object.move) }
         : undefined,
     };
   },
@@ -11318,6 +11383,8 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
       obj.publish = PublishAction.toJSON(message.action.value);
     } else if (message.action?.$case === "settle") {
       obj.settle = message.action.value;
+    } else if (message.action?.$case === "move") {
+      obj.move = MoveAction.toJSON(message.action.value);
     }
     return obj;
   },
@@ -11401,7 +11468,130 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
         }
         break;
       }
+      case "move": {
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "move", value: MoveAction.fromPartial(object.action.value) };
+        }
+        break;
+      }
     }
+    return message;
+  },
+};
+
+function createBaseMoveAction(): MoveAction {
+  return { node: "", x: 0, y: 0, speed: 0 };
+}
+
+export const MoveAction: MessageFns<MoveAction> = {
+  encode(message: MoveAction, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.node !== "") {
+      writer.uint32(10).string(message.node);
+    }
+    if (message.x !== 0) {
+      writer.uint32(17).double(message.x);
+    }
+    if (message.y !== 0) {
+      writer.uint32(25).double(message.y);
+    }
+    if (message.speed !== 0) {
+      writer.uint32(33).double(message.speed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MoveAction {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMoveAction();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.node = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.x = reader.double();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.y = reader.double();
+            continue;
+          }
+          case 4: {
+            if (tag !== 33) {
+              break;
+            }
+
+            message.speed = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): MoveAction {
+    return {
+      node: isSet(object.node) ? globalThis.String(object.node) : "",
+      x: isSet(object.x) ? globalThis.Number(object.x) : 0,
+      y: isSet(object.y) ? globalThis.Number(object.y) : 0,
+      speed: isSet(object.speed) ? globalThis.Number(object.speed) : 0,
+    };
+  },
+
+  toJSON(message: MoveAction): unknown {
+    const obj: any = {};
+    if (message.node !== "") {
+      obj.node = message.node;
+    }
+    if (message.x !== 0) {
+      obj.x = floatToJson(message.x);
+    }
+    if (message.y !== 0) {
+      obj.y = floatToJson(message.y);
+    }
+    if (message.speed !== 0) {
+      obj.speed = floatToJson(message.speed);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<MoveAction>): MoveAction {
+    return MoveAction.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MoveAction>): MoveAction {
+    const message = createBaseMoveAction();
+    message.node = object.node ?? "";
+    message.x = object.x ?? 0;
+    message.y = object.y ?? 0;
+    message.speed = object.speed ?? 0;
     return message;
   },
 };

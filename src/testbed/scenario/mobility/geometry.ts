@@ -50,6 +50,12 @@ export class PathPosition {
     return !Number.isNaN(this.x);
   }
 
+  /** The waypoint that the node is heading for, or undefined at the end of the path. */
+  get nextWaypoint(): (Point & { readonly at: number }) | undefined {
+    const [at, x, y] = this.waypoints.slice(this.next, this.next + 3);
+    return at === undefined ? undefined : { at, x: x as number, y: y as number };
+  }
+
   advanceTo(time: number): void {
     const { waypoints } = this;
     while (this.next < waypoints.length && (waypoints[this.next] as number) <= time) this.next += 3;

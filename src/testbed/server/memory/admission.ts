@@ -139,7 +139,7 @@ export function admitTimeline<Entries extends readonly TimedCommand[]>(
 ): Entries {
   const { kind, names } = hosted.engine;
   hosted.memory.check(estimateTimeline(kind, names.length, entries));
-  const immediate = entries.flatMap(({ at, action }) => (at === 0 && action !== 'settle' ? [action] : []));
+  const immediate = entries.flatMap(({ at, action }) => (at === 0 && typeof action === 'object' ? [action] : []));
   admitFaults(hosted, immediate.filter((action) => action.do === 'fault').length);
   const changes = immediate.reduce(
     (sum, action) => sum + ('nodes' in action ? countSelected(action.nodes, names.length) : 0),

@@ -5,11 +5,11 @@ import { LIMITS } from '../../../core/protocol/limits.js';
 import { formatBytes, formatCount } from '../../../text/format.js';
 import { INPUT_LIMITS } from '../../../text/input-limits.js';
 import { MIN_NODE_BYTES } from '../../runner/check-heap.js';
+import type { TimedCommand } from '../../runner/timeline-executor.js';
 import type { Mobility } from '../../scenario/mobility/plan-mobility.js';
 import { hasPercentages, isGlob, type NodePatterns } from '../../scenario/node-patterns.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import type { TimelineAction } from '../../scenario/timeline/timeline-entry.js';
 import { countGeneratedLinks } from '../../scenario/topology/registry.js';
 import { countSenders, estimateMessagesPerSender, type Workload } from '../../scenario/workload.js';
 import { MAX_TRAFFIC_EVENTS } from '../failure-report/trace.js';
@@ -113,11 +113,11 @@ export function estimateNetwork(scenario: Scenario): MemoryEstimate[] {
 export function estimateTimeline(
   engine: EngineKind,
   initialNodes: number,
-  entries: readonly { readonly action: TimelineAction | 'settle' }[],
+  entries: readonly Pick<TimedCommand, 'action'>[],
 ): MemoryEstimate[] {
   let [nodes, links, selected, faults] = [initialNodes, 0, 0, 0];
   for (const { action } of entries) {
-    if (action === 'settle') continue;
+    if (typeof action !== 'object') continue;
     if (action.do === 'add') links += countSelected(action.neighbors, nodes++);
     else if (action.do === 'fault') faults++;
     else if ('nodes' in action) selected += countSelected(action.nodes, nodes);

@@ -250,6 +250,8 @@ export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLi
 export function moveNode(hosted: HostedNetwork, request: api.MoveNodeRequest): Promise<api.MoveNodeResponse> {
   return hosted.runExclusively(async () => {
     const { engine, radio } = hosted;
+    if (hosted.mobility !== undefined)
+      throw new PeersterError('INVALID_STATE', 'cannot move nodes that follow a network file; change its "mobility"');
     if (radio === undefined)
       throw apiError(
         'INVALID_STATE',

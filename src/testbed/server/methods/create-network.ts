@@ -53,6 +53,7 @@ import {
   estimateTimelineEntries,
   estimateYaml,
 } from '../memory/memory-estimates.js';
+import { MobilityPositions } from '../mobility-positions.js';
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
 import type { NetworkRegistry } from '../network-registry.js';
 import { checkRadioRange } from '../radio.js';
@@ -171,9 +172,11 @@ async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal
   await addRequestedNodes(hosted, request as CreateNetworkRequest, policy);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  const { engine, nodes, timeline, warmUp } = network.scenario;
+  const { engine, nodes, timeline, warmUp, mobility } = network.scenario;
   hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
   const { time } = hosted.engine;
+  if (mobility !== undefined && network.paths.length > 0)
+    hosted.mobility = new MobilityPositions(hosted, network.paths, mobility, time.now + warmUp);
   const endTime = readEndTime(request as CreateNetworkRequest, network.scenario, time.now);
   if (endTime !== undefined) hosted.end = new RunEnd(time, endTime, hosted.closing, () => measureReport(hosted));
   await runInTimeSlices(network.startScheduleIncrementally(warmUp), { signal, loop: hosted.memory.loop });

@@ -58,7 +58,8 @@ export class GraphRenderer {
 
   /** Whether nodes can be dragged. A position is part of the network, so the user cannot change it in the past. */
   get canDrag(): boolean {
-    return this.radio === undefined || this.session.model.canChange;
+    const { hasMovableNodes, canChange } = this.session.model;
+    return this.radio === undefined || (hasMovableNodes && canChange);
   }
 
   /** Drags a node to a layout position. */
@@ -153,15 +154,14 @@ export class GraphRenderer {
   }
 
   private updateLayout(): void {
-    const { changes, isSelfOrganizing, positions, playback, hasEnded } = this.session.model;
+    const { changes, isSelfOrganizing, playback } = this.session.model;
     const hasRemovedNode =
       !playback.isLive.value &&
       this.topology.states.some((state, node) => state !== 'removed' && changes.states[node] === 'removed');
     const previous = this.laidOut;
     this.laidOut = hasRemovedNode ? this.topology : changes;
     if (this.laidOut !== previous) this.fit();
-    // A replay has the links of a network with a radio range, but not its positions.
-    if (this.radio !== undefined && !(hasEnded && positions.isEmpty)) {
+    if (this.radio !== undefined) {
       const placed = this.radio.place(playback.displayedTime.value);
       if (placed.length !== this.placed.length || placed.some((value, at) => value !== this.placed[at]))
         this.layout.place((this.placed = placed));

@@ -130,8 +130,14 @@ export class NetworkModel {
     return (this.info.value?.join.length ?? 0) > 0;
   }
 
+  /** Whether the user places and moves the nodes, as opposed to a network file. */
+  get hasMovableNodes(): boolean {
+    return this.info.value?.radioRange !== undefined;
+  }
+
+  /** The distance up to which nodes are linked, or undefined if the nodes have no positions. */
   get radioRange(): number | undefined {
-    return this.info.value?.radioRange;
+    return this.info.value?.radioRange ?? this.info.value?.mobilityRange;
   }
 
   /** Whether the page shows the latest time, as opposed to a time that the user has chosen. */
@@ -274,7 +280,7 @@ export class NetworkModel {
       });
     else if (payload.case === 'move') {
       const { start, end, duration } = payload.value;
-      this.positions.add(node, { at, start, end: end as Point, duration: fromDuration(duration) });
+      this.positions.add(node, { at, start, end, duration: fromDuration(duration) });
     }
   }
 

@@ -1,4 +1,4 @@
-// The positions of the nodes over time, in a network that has a radio range.
+// The positions of the nodes over time, in a network that has a radio range or mobility.
 
 import { lowerBound } from '../../../core/collections.js';
 import type { Point } from '../../../testbed/scenario/mobility/geometry.js';
@@ -8,7 +8,8 @@ interface Move {
   readonly at: number;
   /** The position before the move, or undefined if the node had not been placed. */
   readonly start: Point | undefined;
-  readonly end: Point;
+  /** The destination, or undefined if the node no longer has a position. */
+  readonly end: Point | undefined;
   readonly duration: number;
 }
 
@@ -20,10 +21,6 @@ export class PositionTrace {
   private readonly moves = new Map<number, Move[]>();
   /** The positions in the server's latest snapshot. They apply to the nodes whose moves the server has discarded. */
   private readonly reported = new Map<number, Point>();
-
-  get isEmpty(): boolean {
-    return this.moves.size + this.reported.size === 0;
-  }
 
   setReported(node: number, position: Point): void {
     this.reported.set(node, position);
@@ -40,14 +37,14 @@ export class PositionTrace {
     this.moves.clear();
   }
 
-  /** Returns the position of a node at a time, or undefined if the node had not been placed by then. */
+  /** Returns the position of a node at a time, or undefined if the node had no position then. */
   at(node: number, time: number): Point | undefined {
     const moves = this.moves.get(node);
     if (moves === undefined) return this.reported.get(node);
     const move = moves[lowerBound(0, moves.length, (index) => (moves[index] as Move).at <= time) - 1];
     if (move === undefined) return moves[0]?.start;
     const { at, end, start = end, duration } = move;
-    if (time >= at + duration) return end;
+    if (time >= at + duration || start === undefined || end === undefined) return end;
     const progress = (time - at) / duration;
     return { x: start.x + (end.x - start.x) * progress, y: start.y + (end.y - start.y) * progress };
   }
