@@ -7,7 +7,7 @@ import { type Api, describeError } from './api/api.js';
 import { LessonCard } from './lessons/lesson-card.js';
 import { adaptClicksToLesson } from './lessons/lesson-clicks.js';
 import { type Lesson, LessonRunner } from './lessons/lesson-runner.js';
-import { Caption, Notice, RunFacts, Verdict } from './network/caption.js';
+import { Caption, InterimVerdict, Notice, RunFacts, Verdict } from './network/caption.js';
 import { handleLinkClick, handleNodeClick } from './network/commands.js';
 import { findCuts } from './network/connectivity.js';
 import type { GraphClickHandlers } from './network/graph/graph-overlay.js';
@@ -61,7 +61,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
     >
       <ConnectionBanner of={session.watcher} />
       <div class="card stage">
-        {session.model.hasEnded && <Verdict session={session} />}
+        {session.model.hasEnded ? <Verdict session={session} /> : <InterimVerdict session={session} />}
         <Notice session={session} />
         {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} session={session} />}
         {lesson === undefined && <RunFacts session={session} />}

@@ -346,7 +346,8 @@ const (
 	NetworkEventKind_NETWORK_EVENT_KIND_TRACE NetworkEventKind = 6
 	// A member changed in a node's member list.
 	NetworkEventKind_NETWORK_EVENT_KIND_MEMBER NetworkEventKind = 7
-	// MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them.
+	// A node was placed or started a journey, through MoveNode or the network file's `mobility`. With `mobility`, the
+	// event for a long journey is repeated. These events are sent only if `NetworkEventFilter.kinds` names them.
 	NetworkEventKind_NETWORK_EVENT_KIND_MOVE NetworkEventKind = 8
 )
 
@@ -860,7 +861,13 @@ type Network struct {
 	// The network time at which the run ends. Set only by `CreateNetworkRequest.stop_at_end` and `recording`.
 	EndTime *durationpb.Duration `protobuf:"bytes,21,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// The run that this network repeats. Unset if the network was created without `recording`.
-	Recording     *Recording `protobuf:"bytes,22,opt,name=recording,proto3" json:"recording,omitempty"`
+	Recording *Recording `protobuf:"bytes,22,opt,name=recording,proto3" json:"recording,omitempty"`
+	// The range of the network file's `mobility`. Unset unless that key gives the nodes positions. The nodes follow the
+	// file, so MoveNode is not available.
+	MobilityRange *float64 `protobuf:"fixed64,23,opt,name=mobility_range,json=mobilityRange,proto3,oneof" json:"mobility_range,omitempty"`
+	// The verdict on a network file that has assertions but no `end`. Set only by `CreateNetworkRequest.stop_at_end`, and
+	// unset until the run is complete.
+	Verdict       *Verdict `protobuf:"bytes,24,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1049,6 +1056,75 @@ func (x *Network) GetRecording() *Recording {
 	return nil
 }
 
+func (x *Network) GetMobilityRange() float64 {
+	if x != nil && x.MobilityRange != nil {
+		return *x.MobilityRange
+	}
+	return 0
+}
+
+func (x *Network) GetVerdict() *Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return nil
+}
+
+// The result of a run at the time when `peerster network run` would end it.
+type Verdict struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The network time at which the nodes had converged after the last scheduled action, or the file's `timeout` expired.
+	Time *durationpb.Duration `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
+	// The outcome at that time, and the reasons for it.
+	Result        *RunResult `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Verdict) Reset() {
+	*x = Verdict{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Verdict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Verdict) ProtoMessage() {}
+
+func (x *Verdict) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
+func (*Verdict) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Verdict) GetTime() *durationpb.Duration {
+	if x != nil {
+		return x.Time
+	}
+	return nil
+}
+
+func (x *Verdict) GetResult() *RunResult {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
 // A node in a network.
 type NetworkNode struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1065,7 +1141,8 @@ type NetworkNode struct {
 	// The reason why the node is down, with its last output, if its program exited by itself or could not restart. Empty
 	// otherwise, for example after CrashNodes, Shutdown or an injected disk fault.
 	Failure string `protobuf:"bytes,6,opt,name=failure,proto3" json:"failure,omitempty"`
-	// The current position of the node. Unset until MoveNode has placed the node, and after the node has been removed.
+	// The current position of the node. Unset if the node has been removed, or if neither MoveNode nor the network
+	// file's `mobility` has placed it.
 	Position      *Position `protobuf:"bytes,7,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1073,7 +1150,7 @@ type NetworkNode struct {
 
 func (x *NetworkNode) Reset() {
 	*x = NetworkNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[1]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1162,7 @@ func (x *NetworkNode) String() string {
 func (*NetworkNode) ProtoMessage() {}
 
 func (x *NetworkNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[1]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1175,7 @@ func (x *NetworkNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkNode.ProtoReflect.Descriptor instead.
 func (*NetworkNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{1}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *NetworkNode) GetName() string {
@@ -1163,7 +1240,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[2]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1175,7 +1252,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[2]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1188,7 +1265,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{2}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Position) GetX() float64 {
@@ -1218,7 +1295,7 @@ type NetworkLink struct {
 
 func (x *NetworkLink) Reset() {
 	*x = NetworkLink{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[3]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1230,7 +1307,7 @@ func (x *NetworkLink) String() string {
 func (*NetworkLink) ProtoMessage() {}
 
 func (x *NetworkLink) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[3]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1243,7 +1320,7 @@ func (x *NetworkLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkLink.ProtoReflect.Descriptor instead.
 func (*NetworkLink) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{3}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *NetworkLink) GetA() string {
@@ -1281,7 +1358,7 @@ type NodeSelection struct {
 
 func (x *NodeSelection) Reset() {
 	*x = NodeSelection{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[4]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1370,7 @@ func (x *NodeSelection) String() string {
 func (*NodeSelection) ProtoMessage() {}
 
 func (x *NodeSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[4]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1383,7 @@ func (x *NodeSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeSelection.ProtoReflect.Descriptor instead.
 func (*NodeSelection) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{4}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *NodeSelection) GetNames() []string {
@@ -1353,7 +1430,7 @@ type LinkSelection struct {
 
 func (x *LinkSelection) Reset() {
 	*x = LinkSelection{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[5]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1365,7 +1442,7 @@ func (x *LinkSelection) String() string {
 func (*LinkSelection) ProtoMessage() {}
 
 func (x *LinkSelection) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[5]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1378,7 +1455,7 @@ func (x *LinkSelection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkSelection.ProtoReflect.Descriptor instead.
 func (*LinkSelection) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{5}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *LinkSelection) GetSenders() *NodeSelection {
@@ -1427,7 +1504,7 @@ type DelayFault struct {
 
 func (x *DelayFault) Reset() {
 	*x = DelayFault{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[6]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1516,7 @@ func (x *DelayFault) String() string {
 func (*DelayFault) ProtoMessage() {}
 
 func (x *DelayFault) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[6]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1529,7 @@ func (x *DelayFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DelayFault.ProtoReflect.Descriptor instead.
 func (*DelayFault) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{6}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DelayFault) GetDistribution() isDelayFault_Distribution {
@@ -1543,7 +1620,7 @@ type UniformDelay struct {
 
 func (x *UniformDelay) Reset() {
 	*x = UniformDelay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[7]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1632,7 @@ func (x *UniformDelay) String() string {
 func (*UniformDelay) ProtoMessage() {}
 
 func (x *UniformDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[7]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1645,7 @@ func (x *UniformDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UniformDelay.ProtoReflect.Descriptor instead.
 func (*UniformDelay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{7}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UniformDelay) GetMin() *durationpb.Duration {
@@ -1598,7 +1675,7 @@ type NormalDelay struct {
 
 func (x *NormalDelay) Reset() {
 	*x = NormalDelay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[8]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1687,7 @@ func (x *NormalDelay) String() string {
 func (*NormalDelay) ProtoMessage() {}
 
 func (x *NormalDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[8]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1700,7 @@ func (x *NormalDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NormalDelay.ProtoReflect.Descriptor instead.
 func (*NormalDelay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{8}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *NormalDelay) GetMean() *durationpb.Duration {
@@ -1653,7 +1730,7 @@ type ExponentialDelay struct {
 
 func (x *ExponentialDelay) Reset() {
 	*x = ExponentialDelay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[9]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1665,7 +1742,7 @@ func (x *ExponentialDelay) String() string {
 func (*ExponentialDelay) ProtoMessage() {}
 
 func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[9]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1678,7 +1755,7 @@ func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExponentialDelay.ProtoReflect.Descriptor instead.
 func (*ExponentialDelay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{9}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ExponentialDelay) GetMin() *durationpb.Duration {
@@ -1713,7 +1790,7 @@ type BurstLossFault struct {
 
 func (x *BurstLossFault) Reset() {
 	*x = BurstLossFault{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[10]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1802,7 @@ func (x *BurstLossFault) String() string {
 func (*BurstLossFault) ProtoMessage() {}
 
 func (x *BurstLossFault) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[10]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,7 +1815,7 @@ func (x *BurstLossFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BurstLossFault.ProtoReflect.Descriptor instead.
 func (*BurstLossFault) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{10}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BurstLossFault) GetGoodToBad() float64 {
@@ -1783,7 +1860,7 @@ type BandwidthFault struct {
 
 func (x *BandwidthFault) Reset() {
 	*x = BandwidthFault{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[11]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1872,7 @@ func (x *BandwidthFault) String() string {
 func (*BandwidthFault) ProtoMessage() {}
 
 func (x *BandwidthFault) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[11]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1885,7 @@ func (x *BandwidthFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BandwidthFault.ProtoReflect.Descriptor instead.
 func (*BandwidthFault) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{11}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BandwidthFault) GetBytesPerSecond() uint64 {
@@ -1834,7 +1911,7 @@ type LinkFailureFault struct {
 
 func (x *LinkFailureFault) Reset() {
 	*x = LinkFailureFault{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[12]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +1923,7 @@ func (x *LinkFailureFault) String() string {
 func (*LinkFailureFault) ProtoMessage() {}
 
 func (x *LinkFailureFault) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[12]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +1936,7 @@ func (x *LinkFailureFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkFailureFault.ProtoReflect.Descriptor instead.
 func (*LinkFailureFault) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{12}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{13}
 }
 
 // A fault that simulates a slow or overloaded node.
@@ -1877,7 +1954,7 @@ type SlowFault struct {
 
 func (x *SlowFault) Reset() {
 	*x = SlowFault{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[13]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +1966,7 @@ func (x *SlowFault) String() string {
 func (*SlowFault) ProtoMessage() {}
 
 func (x *SlowFault) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[13]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +1979,7 @@ func (x *SlowFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlowFault.ProtoReflect.Descriptor instead.
 func (*SlowFault) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{13}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SlowFault) GetDelay() *durationpb.Duration {
@@ -1960,7 +2037,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[14]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1972,7 +2049,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[14]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1985,7 +2062,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{14}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Fault) GetId() string {
@@ -2202,7 +2279,7 @@ type ProgramLimits struct {
 
 func (x *ProgramLimits) Reset() {
 	*x = ProgramLimits{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[15]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +2291,7 @@ func (x *ProgramLimits) String() string {
 func (*ProgramLimits) ProtoMessage() {}
 
 func (x *ProgramLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[15]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +2304,7 @@ func (x *ProgramLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProgramLimits.ProtoReflect.Descriptor instead.
 func (*ProgramLimits) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{15}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ProgramLimits) GetBuild() *durationpb.Duration {
@@ -2351,7 +2428,7 @@ type ExternalProgram struct {
 
 func (x *ExternalProgram) Reset() {
 	*x = ExternalProgram{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[16]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2440,7 @@ func (x *ExternalProgram) String() string {
 func (*ExternalProgram) ProtoMessage() {}
 
 func (x *ExternalProgram) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[16]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2453,7 @@ func (x *ExternalProgram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExternalProgram.ProtoReflect.Descriptor instead.
 func (*ExternalProgram) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{16}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ExternalProgram) GetNode() string {
@@ -2472,7 +2549,7 @@ type NewNode struct {
 
 func (x *NewNode) Reset() {
 	*x = NewNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[17]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2484,7 +2561,7 @@ func (x *NewNode) String() string {
 func (*NewNode) ProtoMessage() {}
 
 func (x *NewNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[17]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2497,7 +2574,7 @@ func (x *NewNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewNode.ProtoReflect.Descriptor instead.
 func (*NewNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{17}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *NewNode) GetName() string {
@@ -2551,7 +2628,7 @@ type Topology struct {
 
 func (x *Topology) Reset() {
 	*x = Topology{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[18]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2563,7 +2640,7 @@ func (x *Topology) String() string {
 func (*Topology) ProtoMessage() {}
 
 func (x *Topology) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[18]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2576,7 +2653,7 @@ func (x *Topology) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Topology.ProtoReflect.Descriptor instead.
 func (*Topology) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{18}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Topology) GetName() string {
@@ -2604,7 +2681,7 @@ type EdgeList struct {
 
 func (x *EdgeList) Reset() {
 	*x = EdgeList{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[19]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2693,7 @@ func (x *EdgeList) String() string {
 func (*EdgeList) ProtoMessage() {}
 
 func (x *EdgeList) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[19]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2706,7 @@ func (x *EdgeList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EdgeList.ProtoReflect.Descriptor instead.
 func (*EdgeList) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{19}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *EdgeList) GetLinks() []*NetworkLink {
@@ -2653,7 +2730,7 @@ type LinkSettings struct {
 
 func (x *LinkSettings) Reset() {
 	*x = LinkSettings{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[20]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2742,7 @@ func (x *LinkSettings) String() string {
 func (*LinkSettings) ProtoMessage() {}
 
 func (x *LinkSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[20]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +2755,7 @@ func (x *LinkSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkSettings.ProtoReflect.Descriptor instead.
 func (*LinkSettings) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{20}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LinkSettings) GetDelay() *DelayFault {
@@ -2799,7 +2876,7 @@ type CreateNetworkRequest struct {
 	RadioRange *float64 `protobuf:"fixed64,30,opt,name=radio_range,json=radioRange,proto3,oneof" json:"radio_range,omitempty"`
 	// Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
 	// pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
-	// the report of that moment.
+	// the report of that moment. A file without `end` keeps running, and gets a `Network.verdict` instead.
 	StopAtEnd bool `protobuf:"varint,31,opt,name=stop_at_end,json=stopAtEnd,proto3" json:"stop_at_end,omitempty"`
 	// Optional. Marks the network as the repetition of a recorded run. The run ends at the recording's `end_time`, in the
 	// way that `stop_at_end` describes.
@@ -2812,7 +2889,7 @@ type CreateNetworkRequest struct {
 
 func (x *CreateNetworkRequest) Reset() {
 	*x = CreateNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[21]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2824,7 +2901,7 @@ func (x *CreateNetworkRequest) String() string {
 func (*CreateNetworkRequest) ProtoMessage() {}
 
 func (x *CreateNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[21]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +2914,7 @@ func (x *CreateNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateNetworkRequest.ProtoReflect.Descriptor instead.
 func (*CreateNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{21}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CreateNetworkRequest) GetName() string {
@@ -3135,7 +3212,7 @@ type Recording struct {
 
 func (x *Recording) Reset() {
 	*x = Recording{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3147,7 +3224,7 @@ func (x *Recording) String() string {
 func (*Recording) ProtoMessage() {}
 
 func (x *Recording) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[22]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3160,7 +3237,7 @@ func (x *Recording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recording.ProtoReflect.Descriptor instead.
 func (*Recording) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{22}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Recording) GetEndTime() *durationpb.Duration {
@@ -3198,7 +3275,7 @@ type AttachedNode struct {
 
 func (x *AttachedNode) Reset() {
 	*x = AttachedNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3210,7 +3287,7 @@ func (x *AttachedNode) String() string {
 func (*AttachedNode) ProtoMessage() {}
 
 func (x *AttachedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[23]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3223,7 +3300,7 @@ func (x *AttachedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedNode.ProtoReflect.Descriptor instead.
 func (*AttachedNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{23}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AttachedNode) GetName() string {
@@ -3276,7 +3353,7 @@ type CreateNetworkResponse struct {
 
 func (x *CreateNetworkResponse) Reset() {
 	*x = CreateNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3288,7 +3365,7 @@ func (x *CreateNetworkResponse) String() string {
 func (*CreateNetworkResponse) ProtoMessage() {}
 
 func (x *CreateNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[24]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3301,7 +3378,7 @@ func (x *CreateNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateNetworkResponse.ProtoReflect.Descriptor instead.
 func (*CreateNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{24}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CreateNetworkResponse) GetNetwork() *Network {
@@ -3342,7 +3419,7 @@ type ListNetworksRequest struct {
 
 func (x *ListNetworksRequest) Reset() {
 	*x = ListNetworksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3354,7 +3431,7 @@ func (x *ListNetworksRequest) String() string {
 func (*ListNetworksRequest) ProtoMessage() {}
 
 func (x *ListNetworksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[25]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3367,7 +3444,7 @@ func (x *ListNetworksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNetworksRequest.ProtoReflect.Descriptor instead.
 func (*ListNetworksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{25}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListNetworksRequest) GetPageSize() int32 {
@@ -3404,7 +3481,7 @@ type ListNetworksResponse struct {
 
 func (x *ListNetworksResponse) Reset() {
 	*x = ListNetworksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3493,7 @@ func (x *ListNetworksResponse) String() string {
 func (*ListNetworksResponse) ProtoMessage() {}
 
 func (x *ListNetworksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[26]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3506,7 @@ func (x *ListNetworksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNetworksResponse.ProtoReflect.Descriptor instead.
 func (*ListNetworksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{26}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListNetworksResponse) GetNetworks() []*Network {
@@ -3457,7 +3534,7 @@ type GetNetworkRequest struct {
 
 func (x *GetNetworkRequest) Reset() {
 	*x = GetNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3469,7 +3546,7 @@ func (x *GetNetworkRequest) String() string {
 func (*GetNetworkRequest) ProtoMessage() {}
 
 func (x *GetNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[27]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3482,7 +3559,7 @@ func (x *GetNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNetworkRequest.ProtoReflect.Descriptor instead.
 func (*GetNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{27}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetNetworkRequest) GetNetwork() string {
@@ -3515,7 +3592,7 @@ type GetNetworkResponse struct {
 
 func (x *GetNetworkResponse) Reset() {
 	*x = GetNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3527,7 +3604,7 @@ func (x *GetNetworkResponse) String() string {
 func (*GetNetworkResponse) ProtoMessage() {}
 
 func (x *GetNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[28]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3540,7 +3617,7 @@ func (x *GetNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNetworkResponse.ProtoReflect.Descriptor instead.
 func (*GetNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{28}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GetNetworkResponse) GetNetwork() *Network {
@@ -3596,7 +3673,7 @@ type DeleteNetworkRequest struct {
 
 func (x *DeleteNetworkRequest) Reset() {
 	*x = DeleteNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3608,7 +3685,7 @@ func (x *DeleteNetworkRequest) String() string {
 func (*DeleteNetworkRequest) ProtoMessage() {}
 
 func (x *DeleteNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[29]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3621,7 +3698,7 @@ func (x *DeleteNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteNetworkRequest.ProtoReflect.Descriptor instead.
 func (*DeleteNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{29}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteNetworkRequest) GetNetwork() string {
@@ -3640,7 +3717,7 @@ type DeleteNetworkResponse struct {
 
 func (x *DeleteNetworkResponse) Reset() {
 	*x = DeleteNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3652,7 +3729,7 @@ func (x *DeleteNetworkResponse) String() string {
 func (*DeleteNetworkResponse) ProtoMessage() {}
 
 func (x *DeleteNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[30]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3665,7 +3742,7 @@ func (x *DeleteNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteNetworkResponse.ProtoReflect.Descriptor instead.
 func (*DeleteNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{30}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{31}
 }
 
 // Request message for NetworkService.ListNodes.
@@ -3684,7 +3761,7 @@ type ListNodesRequest struct {
 
 func (x *ListNodesRequest) Reset() {
 	*x = ListNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3696,7 +3773,7 @@ func (x *ListNodesRequest) String() string {
 func (*ListNodesRequest) ProtoMessage() {}
 
 func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[31]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3709,7 +3786,7 @@ func (x *ListNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesRequest.ProtoReflect.Descriptor instead.
 func (*ListNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{31}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListNodesRequest) GetNetwork() string {
@@ -3746,7 +3823,7 @@ type ListNodesResponse struct {
 
 func (x *ListNodesResponse) Reset() {
 	*x = ListNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3758,7 +3835,7 @@ func (x *ListNodesResponse) String() string {
 func (*ListNodesResponse) ProtoMessage() {}
 
 func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[32]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3771,7 +3848,7 @@ func (x *ListNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodesResponse.ProtoReflect.Descriptor instead.
 func (*ListNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{32}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListNodesResponse) GetNodes() []*NetworkNode {
@@ -3804,7 +3881,7 @@ type ListLinksRequest struct {
 
 func (x *ListLinksRequest) Reset() {
 	*x = ListLinksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +3893,7 @@ func (x *ListLinksRequest) String() string {
 func (*ListLinksRequest) ProtoMessage() {}
 
 func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[33]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +3906,7 @@ func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
 func (*ListLinksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{33}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListLinksRequest) GetNetwork() string {
@@ -3866,7 +3943,7 @@ type ListLinksResponse struct {
 
 func (x *ListLinksResponse) Reset() {
 	*x = ListLinksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3878,7 +3955,7 @@ func (x *ListLinksResponse) String() string {
 func (*ListLinksResponse) ProtoMessage() {}
 
 func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[34]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3891,7 +3968,7 @@ func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
 func (*ListLinksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{34}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListLinksResponse) GetLinks() []*NetworkLink {
@@ -3924,7 +4001,7 @@ type AddNodesRequest struct {
 
 func (x *AddNodesRequest) Reset() {
 	*x = AddNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3936,7 +4013,7 @@ func (x *AddNodesRequest) String() string {
 func (*AddNodesRequest) ProtoMessage() {}
 
 func (x *AddNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[35]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3949,7 +4026,7 @@ func (x *AddNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddNodesRequest.ProtoReflect.Descriptor instead.
 func (*AddNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{35}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddNodesRequest) GetNetwork() string {
@@ -3984,7 +4061,7 @@ type AddNodesResponse struct {
 
 func (x *AddNodesResponse) Reset() {
 	*x = AddNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3996,7 +4073,7 @@ func (x *AddNodesResponse) String() string {
 func (*AddNodesResponse) ProtoMessage() {}
 
 func (x *AddNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[36]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4009,7 +4086,7 @@ func (x *AddNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddNodesResponse.ProtoReflect.Descriptor instead.
 func (*AddNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{36}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddNodesResponse) GetNodes() []*NetworkNode {
@@ -4032,7 +4109,7 @@ type RemoveNodesRequest struct {
 
 func (x *RemoveNodesRequest) Reset() {
 	*x = RemoveNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4044,7 +4121,7 @@ func (x *RemoveNodesRequest) String() string {
 func (*RemoveNodesRequest) ProtoMessage() {}
 
 func (x *RemoveNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[37]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4057,7 +4134,7 @@ func (x *RemoveNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodesRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{37}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveNodesRequest) GetNetwork() string {
@@ -4085,7 +4162,7 @@ type RemoveNodesResponse struct {
 
 func (x *RemoveNodesResponse) Reset() {
 	*x = RemoveNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4097,7 +4174,7 @@ func (x *RemoveNodesResponse) String() string {
 func (*RemoveNodesResponse) ProtoMessage() {}
 
 func (x *RemoveNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[38]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4110,7 +4187,7 @@ func (x *RemoveNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodesResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{38}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RemoveNodesResponse) GetNames() []string {
@@ -4133,7 +4210,7 @@ type CrashNodesRequest struct {
 
 func (x *CrashNodesRequest) Reset() {
 	*x = CrashNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4145,7 +4222,7 @@ func (x *CrashNodesRequest) String() string {
 func (*CrashNodesRequest) ProtoMessage() {}
 
 func (x *CrashNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[39]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4158,7 +4235,7 @@ func (x *CrashNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CrashNodesRequest.ProtoReflect.Descriptor instead.
 func (*CrashNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{39}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CrashNodesRequest) GetNetwork() string {
@@ -4186,7 +4263,7 @@ type CrashNodesResponse struct {
 
 func (x *CrashNodesResponse) Reset() {
 	*x = CrashNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4198,7 +4275,7 @@ func (x *CrashNodesResponse) String() string {
 func (*CrashNodesResponse) ProtoMessage() {}
 
 func (x *CrashNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[40]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4211,7 +4288,7 @@ func (x *CrashNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CrashNodesResponse.ProtoReflect.Descriptor instead.
 func (*CrashNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{40}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CrashNodesResponse) GetNames() []string {
@@ -4236,7 +4313,7 @@ type RestartNodesRequest struct {
 
 func (x *RestartNodesRequest) Reset() {
 	*x = RestartNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4325,7 @@ func (x *RestartNodesRequest) String() string {
 func (*RestartNodesRequest) ProtoMessage() {}
 
 func (x *RestartNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[41]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4338,7 @@ func (x *RestartNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodesRequest.ProtoReflect.Descriptor instead.
 func (*RestartNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{41}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RestartNodesRequest) GetNetwork() string {
@@ -4296,7 +4373,7 @@ type RestartNodesResponse struct {
 
 func (x *RestartNodesResponse) Reset() {
 	*x = RestartNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4308,7 +4385,7 @@ func (x *RestartNodesResponse) String() string {
 func (*RestartNodesResponse) ProtoMessage() {}
 
 func (x *RestartNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[42]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4321,7 +4398,7 @@ func (x *RestartNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartNodesResponse.ProtoReflect.Descriptor instead.
 func (*RestartNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{42}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RestartNodesResponse) GetNodes() []*NetworkNode {
@@ -4344,7 +4421,7 @@ type PauseNodesRequest struct {
 
 func (x *PauseNodesRequest) Reset() {
 	*x = PauseNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4356,7 +4433,7 @@ func (x *PauseNodesRequest) String() string {
 func (*PauseNodesRequest) ProtoMessage() {}
 
 func (x *PauseNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[43]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4369,7 +4446,7 @@ func (x *PauseNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseNodesRequest.ProtoReflect.Descriptor instead.
 func (*PauseNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{43}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PauseNodesRequest) GetNetwork() string {
@@ -4397,7 +4474,7 @@ type PauseNodesResponse struct {
 
 func (x *PauseNodesResponse) Reset() {
 	*x = PauseNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4409,7 +4486,7 @@ func (x *PauseNodesResponse) String() string {
 func (*PauseNodesResponse) ProtoMessage() {}
 
 func (x *PauseNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[44]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4422,7 +4499,7 @@ func (x *PauseNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseNodesResponse.ProtoReflect.Descriptor instead.
 func (*PauseNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{44}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PauseNodesResponse) GetNames() []string {
@@ -4445,7 +4522,7 @@ type ResumeNodesRequest struct {
 
 func (x *ResumeNodesRequest) Reset() {
 	*x = ResumeNodesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4457,7 +4534,7 @@ func (x *ResumeNodesRequest) String() string {
 func (*ResumeNodesRequest) ProtoMessage() {}
 
 func (x *ResumeNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[45]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4470,7 +4547,7 @@ func (x *ResumeNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeNodesRequest.ProtoReflect.Descriptor instead.
 func (*ResumeNodesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{45}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ResumeNodesRequest) GetNetwork() string {
@@ -4498,7 +4575,7 @@ type ResumeNodesResponse struct {
 
 func (x *ResumeNodesResponse) Reset() {
 	*x = ResumeNodesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4510,7 +4587,7 @@ func (x *ResumeNodesResponse) String() string {
 func (*ResumeNodesResponse) ProtoMessage() {}
 
 func (x *ResumeNodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[46]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4523,7 +4600,7 @@ func (x *ResumeNodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeNodesResponse.ProtoReflect.Descriptor instead.
 func (*ResumeNodesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{46}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ResumeNodesResponse) GetNames() []string {
@@ -4546,7 +4623,7 @@ type AddLinksRequest struct {
 
 func (x *AddLinksRequest) Reset() {
 	*x = AddLinksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4558,7 +4635,7 @@ func (x *AddLinksRequest) String() string {
 func (*AddLinksRequest) ProtoMessage() {}
 
 func (x *AddLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[47]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4571,7 +4648,7 @@ func (x *AddLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddLinksRequest.ProtoReflect.Descriptor instead.
 func (*AddLinksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{47}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *AddLinksRequest) GetNetwork() string {
@@ -4597,7 +4674,7 @@ type AddLinksResponse struct {
 
 func (x *AddLinksResponse) Reset() {
 	*x = AddLinksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4609,7 +4686,7 @@ func (x *AddLinksResponse) String() string {
 func (*AddLinksResponse) ProtoMessage() {}
 
 func (x *AddLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[48]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4622,7 +4699,7 @@ func (x *AddLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddLinksResponse.ProtoReflect.Descriptor instead.
 func (*AddLinksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{48}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{49}
 }
 
 // Request message for NetworkService.RemoveLinks.
@@ -4638,7 +4715,7 @@ type RemoveLinksRequest struct {
 
 func (x *RemoveLinksRequest) Reset() {
 	*x = RemoveLinksRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4650,7 +4727,7 @@ func (x *RemoveLinksRequest) String() string {
 func (*RemoveLinksRequest) ProtoMessage() {}
 
 func (x *RemoveLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[49]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4663,7 +4740,7 @@ func (x *RemoveLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLinksRequest.ProtoReflect.Descriptor instead.
 func (*RemoveLinksRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{49}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RemoveLinksRequest) GetNetwork() string {
@@ -4689,7 +4766,7 @@ type RemoveLinksResponse struct {
 
 func (x *RemoveLinksResponse) Reset() {
 	*x = RemoveLinksResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4701,7 +4778,7 @@ func (x *RemoveLinksResponse) String() string {
 func (*RemoveLinksResponse) ProtoMessage() {}
 
 func (x *RemoveLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[50]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4714,7 +4791,7 @@ func (x *RemoveLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLinksResponse.ProtoReflect.Descriptor instead.
 func (*RemoveLinksResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{50}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{51}
 }
 
 // Request message for NetworkService.MoveNode.
@@ -4738,7 +4815,7 @@ type MoveNodeRequest struct {
 
 func (x *MoveNodeRequest) Reset() {
 	*x = MoveNodeRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4750,7 +4827,7 @@ func (x *MoveNodeRequest) String() string {
 func (*MoveNodeRequest) ProtoMessage() {}
 
 func (x *MoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[51]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4763,7 +4840,7 @@ func (x *MoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*MoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{51}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *MoveNodeRequest) GetNetwork() string {
@@ -4812,7 +4889,7 @@ type MoveNodeResponse struct {
 
 func (x *MoveNodeResponse) Reset() {
 	*x = MoveNodeResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4824,7 +4901,7 @@ func (x *MoveNodeResponse) String() string {
 func (*MoveNodeResponse) ProtoMessage() {}
 
 func (x *MoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[52]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4837,7 +4914,7 @@ func (x *MoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*MoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{52}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *MoveNodeResponse) GetDuration() *durationpb.Duration {
@@ -4861,7 +4938,7 @@ type AddFaultsRequest struct {
 
 func (x *AddFaultsRequest) Reset() {
 	*x = AddFaultsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4873,7 +4950,7 @@ func (x *AddFaultsRequest) String() string {
 func (*AddFaultsRequest) ProtoMessage() {}
 
 func (x *AddFaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[53]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4886,7 +4963,7 @@ func (x *AddFaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFaultsRequest.ProtoReflect.Descriptor instead.
 func (*AddFaultsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{53}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *AddFaultsRequest) GetNetwork() string {
@@ -4918,7 +4995,7 @@ type AddFaultsResponse struct {
 
 func (x *AddFaultsResponse) Reset() {
 	*x = AddFaultsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4930,7 +5007,7 @@ func (x *AddFaultsResponse) String() string {
 func (*AddFaultsResponse) ProtoMessage() {}
 
 func (x *AddFaultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[54]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4943,7 +5020,7 @@ func (x *AddFaultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddFaultsResponse.ProtoReflect.Descriptor instead.
 func (*AddFaultsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{54}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AddFaultsResponse) GetIds() []string {
@@ -4973,7 +5050,7 @@ type HealFaultsRequest struct {
 
 func (x *HealFaultsRequest) Reset() {
 	*x = HealFaultsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4985,7 +5062,7 @@ func (x *HealFaultsRequest) String() string {
 func (*HealFaultsRequest) ProtoMessage() {}
 
 func (x *HealFaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[55]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4998,7 +5075,7 @@ func (x *HealFaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealFaultsRequest.ProtoReflect.Descriptor instead.
 func (*HealFaultsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{55}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *HealFaultsRequest) GetNetwork() string {
@@ -5026,7 +5103,7 @@ type HealFaultsResponse struct {
 
 func (x *HealFaultsResponse) Reset() {
 	*x = HealFaultsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5038,7 +5115,7 @@ func (x *HealFaultsResponse) String() string {
 func (*HealFaultsResponse) ProtoMessage() {}
 
 func (x *HealFaultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[56]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5051,7 +5128,7 @@ func (x *HealFaultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealFaultsResponse.ProtoReflect.Descriptor instead.
 func (*HealFaultsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{56}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *HealFaultsResponse) GetIds() []string {
@@ -5077,7 +5154,7 @@ type ListFaultsRequest struct {
 
 func (x *ListFaultsRequest) Reset() {
 	*x = ListFaultsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5089,7 +5166,7 @@ func (x *ListFaultsRequest) String() string {
 func (*ListFaultsRequest) ProtoMessage() {}
 
 func (x *ListFaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[57]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5102,7 +5179,7 @@ func (x *ListFaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFaultsRequest.ProtoReflect.Descriptor instead.
 func (*ListFaultsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{57}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListFaultsRequest) GetNetwork() string {
@@ -5139,7 +5216,7 @@ type ListFaultsResponse struct {
 
 func (x *ListFaultsResponse) Reset() {
 	*x = ListFaultsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5151,7 +5228,7 @@ func (x *ListFaultsResponse) String() string {
 func (*ListFaultsResponse) ProtoMessage() {}
 
 func (x *ListFaultsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[58]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5164,7 +5241,7 @@ func (x *ListFaultsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFaultsResponse.ProtoReflect.Descriptor instead.
 func (*ListFaultsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{58}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListFaultsResponse) GetFaults() []*Fault {
@@ -5197,7 +5274,7 @@ type PublishAction struct {
 
 func (x *PublishAction) Reset() {
 	*x = PublishAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5209,7 +5286,7 @@ func (x *PublishAction) String() string {
 func (*PublishAction) ProtoMessage() {}
 
 func (x *PublishAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5222,7 +5299,7 @@ func (x *PublishAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishAction.ProtoReflect.Descriptor instead.
 func (*PublishAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{59}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PublishAction) GetNode() string {
@@ -5264,7 +5341,7 @@ type RecordedRequest struct {
 
 func (x *RecordedRequest) Reset() {
 	*x = RecordedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5276,7 +5353,7 @@ func (x *RecordedRequest) String() string {
 func (*RecordedRequest) ProtoMessage() {}
 
 func (x *RecordedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5289,7 +5366,7 @@ func (x *RecordedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordedRequest.ProtoReflect.Descriptor instead.
 func (*RecordedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RecordedRequest) GetRequestId() string {
@@ -5332,7 +5409,7 @@ type HealAction struct {
 
 func (x *HealAction) Reset() {
 	*x = HealAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5344,7 +5421,7 @@ func (x *HealAction) String() string {
 func (*HealAction) ProtoMessage() {}
 
 func (x *HealAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[61]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5357,7 +5434,7 @@ func (x *HealAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealAction.ProtoReflect.Descriptor instead.
 func (*HealAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{61}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *HealAction) GetIds() []string {
@@ -5380,7 +5457,7 @@ type RestartAction struct {
 
 func (x *RestartAction) Reset() {
 	*x = RestartAction{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5392,7 +5469,7 @@ func (x *RestartAction) String() string {
 func (*RestartAction) ProtoMessage() {}
 
 func (x *RestartAction) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[62]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5405,7 +5482,7 @@ func (x *RestartAction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartAction.ProtoReflect.Descriptor instead.
 func (*RestartAction) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{62}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RestartAction) GetNodes() *NodeSelection {
@@ -5443,6 +5520,7 @@ type TimelineEntry struct {
 	//	*TimelineEntry_Unlink
 	//	*TimelineEntry_Publish
 	//	*TimelineEntry_Settle
+	//	*TimelineEntry_Move
 	Action        isTimelineEntry_Action `protobuf_oneof:"action"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5450,7 +5528,7 @@ type TimelineEntry struct {
 
 func (x *TimelineEntry) Reset() {
 	*x = TimelineEntry{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5462,7 +5540,7 @@ func (x *TimelineEntry) String() string {
 func (*TimelineEntry) ProtoMessage() {}
 
 func (x *TimelineEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[63]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5475,7 +5553,7 @@ func (x *TimelineEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TimelineEntry.ProtoReflect.Descriptor instead.
 func (*TimelineEntry) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{63}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *TimelineEntry) GetAt() *durationpb.Duration {
@@ -5600,6 +5678,15 @@ func (x *TimelineEntry) GetSettle() bool {
 	return false
 }
 
+func (x *TimelineEntry) GetMove() *MoveAction {
+	if x != nil {
+		if x, ok := x.Action.(*TimelineEntry_Move); ok {
+			return x.Move
+		}
+	}
+	return nil
+}
+
 type isTimelineEntry_Action interface {
 	isTimelineEntry_Action()
 }
@@ -5665,6 +5752,12 @@ type TimelineEntry_Settle struct {
 	Settle bool `protobuf:"varint,13,opt,name=settle,proto3,oneof"`
 }
 
+type TimelineEntry_Move struct {
+	// Places or moves a node, as MoveNode does. Requires `defer_validation`, and an emulated network that has a
+	// `radio_range`.
+	Move *MoveAction `protobuf:"bytes,14,opt,name=move,proto3,oneof"`
+}
+
 func (*TimelineEntry_Fault) isTimelineEntry_Action() {}
 
 func (*TimelineEntry_Heal) isTimelineEntry_Action() {}
@@ -5689,6 +5782,81 @@ func (*TimelineEntry_Publish) isTimelineEntry_Action() {}
 
 func (*TimelineEntry_Settle) isTimelineEntry_Action() {}
 
+func (*TimelineEntry_Move) isTimelineEntry_Action() {}
+
+// A recorded call of MoveNode.
+type MoveAction struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Required. The name of the node.
+	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	// Optional. The first coordinate of the destination.
+	X float64 `protobuf:"fixed64,2,opt,name=x,proto3" json:"x,omitempty"`
+	// Optional. The second coordinate of the destination.
+	Y float64 `protobuf:"fixed64,3,opt,name=y,proto3" json:"y,omitempty"`
+	// Optional. The distance per second of network time. If 0, the node is placed at once.
+	Speed         float64 `protobuf:"fixed64,4,opt,name=speed,proto3" json:"speed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MoveAction) Reset() {
+	*x = MoveAction{}
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MoveAction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MoveAction) ProtoMessage() {}
+
+func (x *MoveAction) ProtoReflect() protoreflect.Message {
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MoveAction.ProtoReflect.Descriptor instead.
+func (*MoveAction) Descriptor() ([]byte, []int) {
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *MoveAction) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *MoveAction) GetX() float64 {
+	if x != nil {
+		return x.X
+	}
+	return 0
+}
+
+func (x *MoveAction) GetY() float64 {
+	if x != nil {
+		return x.Y
+	}
+	return 0
+}
+
+func (x *MoveAction) GetSpeed() float64 {
+	if x != nil {
+		return x.Speed
+	}
+	return 0
+}
+
 // Request message for NetworkService.RunTimeline.
 type RunTimelineRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5708,7 +5876,7 @@ type RunTimelineRequest struct {
 
 func (x *RunTimelineRequest) Reset() {
 	*x = RunTimelineRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5720,7 +5888,7 @@ func (x *RunTimelineRequest) String() string {
 func (*RunTimelineRequest) ProtoMessage() {}
 
 func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5733,7 +5901,7 @@ func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineRequest.ProtoReflect.Descriptor instead.
 func (*RunTimelineRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RunTimelineRequest) GetNetwork() string {
@@ -5795,7 +5963,7 @@ type RandomFaults struct {
 
 func (x *RandomFaults) Reset() {
 	*x = RandomFaults{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5807,7 +5975,7 @@ func (x *RandomFaults) String() string {
 func (*RandomFaults) ProtoMessage() {}
 
 func (x *RandomFaults) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[65]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5820,7 +5988,7 @@ func (x *RandomFaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RandomFaults.ProtoReflect.Descriptor instead.
 func (*RandomFaults) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{65}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RandomFaults) GetDuration() *durationpb.Duration {
@@ -5858,7 +6026,7 @@ type RunTimelineResponse struct {
 
 func (x *RunTimelineResponse) Reset() {
 	*x = RunTimelineResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5870,7 +6038,7 @@ func (x *RunTimelineResponse) String() string {
 func (*RunTimelineResponse) ProtoMessage() {}
 
 func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[66]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5883,7 +6051,7 @@ func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunTimelineResponse.ProtoReflect.Descriptor instead.
 func (*RunTimelineResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{66}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RunTimelineResponse) GetEndTime() *durationpb.Duration {
@@ -5913,7 +6081,7 @@ type AdvanceRequest struct {
 
 func (x *AdvanceRequest) Reset() {
 	*x = AdvanceRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5925,7 +6093,7 @@ func (x *AdvanceRequest) String() string {
 func (*AdvanceRequest) ProtoMessage() {}
 
 func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[67]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5938,7 +6106,7 @@ func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{67}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AdvanceRequest) GetNetwork() string {
@@ -5966,7 +6134,7 @@ type AdvanceResponse struct {
 
 func (x *AdvanceResponse) Reset() {
 	*x = AdvanceResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5978,7 +6146,7 @@ func (x *AdvanceResponse) String() string {
 func (*AdvanceResponse) ProtoMessage() {}
 
 func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[68]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5991,7 +6159,7 @@ func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{68}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdvanceResponse) GetTime() *durationpb.Duration {
@@ -6011,7 +6179,7 @@ type ConvergedCondition struct {
 
 func (x *ConvergedCondition) Reset() {
 	*x = ConvergedCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6191,7 @@ func (x *ConvergedCondition) String() string {
 func (*ConvergedCondition) ProtoMessage() {}
 
 func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[69]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6204,7 @@ func (x *ConvergedCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConvergedCondition.ProtoReflect.Descriptor instead.
 func (*ConvergedCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{69}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
 }
 
 // A condition that is met when specific rumors have been delivered to a set of nodes.
@@ -6054,7 +6222,7 @@ type DeliveredCondition struct {
 
 func (x *DeliveredCondition) Reset() {
 	*x = DeliveredCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6066,7 +6234,7 @@ func (x *DeliveredCondition) String() string {
 func (*DeliveredCondition) ProtoMessage() {}
 
 func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[70]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6079,7 +6247,7 @@ func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliveredCondition.ProtoReflect.Descriptor instead.
 func (*DeliveredCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{70}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DeliveredCondition) GetNodes() *NodeSelection {
@@ -6109,7 +6277,7 @@ type EventCondition struct {
 
 func (x *EventCondition) Reset() {
 	*x = EventCondition{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6121,7 +6289,7 @@ func (x *EventCondition) String() string {
 func (*EventCondition) ProtoMessage() {}
 
 func (x *EventCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[71]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6134,7 +6302,7 @@ func (x *EventCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventCondition.ProtoReflect.Descriptor instead.
 func (*EventCondition) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{71}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *EventCondition) GetFilter() *NetworkEventFilter {
@@ -6172,7 +6340,7 @@ type RunUntilRequest struct {
 
 func (x *RunUntilRequest) Reset() {
 	*x = RunUntilRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6184,7 +6352,7 @@ func (x *RunUntilRequest) String() string {
 func (*RunUntilRequest) ProtoMessage() {}
 
 func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[72]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6197,7 +6365,7 @@ func (x *RunUntilRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilRequest.ProtoReflect.Descriptor instead.
 func (*RunUntilRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{72}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RunUntilRequest) GetNetwork() string {
@@ -6286,7 +6454,7 @@ type RunUntilResponse struct {
 
 func (x *RunUntilResponse) Reset() {
 	*x = RunUntilResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6298,7 +6466,7 @@ func (x *RunUntilResponse) String() string {
 func (*RunUntilResponse) ProtoMessage() {}
 
 func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[73]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6311,7 +6479,7 @@ func (x *RunUntilResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunUntilResponse.ProtoReflect.Descriptor instead.
 func (*RunUntilResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{73}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RunUntilResponse) GetConditionMet() bool {
@@ -6358,7 +6526,7 @@ type RunEventLoopRequest struct {
 
 func (x *RunEventLoopRequest) Reset() {
 	*x = RunEventLoopRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6370,7 +6538,7 @@ func (x *RunEventLoopRequest) String() string {
 func (*RunEventLoopRequest) ProtoMessage() {}
 
 func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[74]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6383,7 +6551,7 @@ func (x *RunEventLoopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopRequest.ProtoReflect.Descriptor instead.
 func (*RunEventLoopRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RunEventLoopRequest) GetConsumedEventCount() uint32 {
@@ -6520,7 +6688,7 @@ type OpenLoop struct {
 
 func (x *OpenLoop) Reset() {
 	*x = OpenLoop{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6532,7 +6700,7 @@ func (x *OpenLoop) String() string {
 func (*OpenLoop) ProtoMessage() {}
 
 func (x *OpenLoop) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6545,7 +6713,7 @@ func (x *OpenLoop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenLoop.ProtoReflect.Descriptor instead.
 func (*OpenLoop) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *OpenLoop) GetNetwork() string {
@@ -6576,7 +6744,7 @@ type StartApplications struct {
 
 func (x *StartApplications) Reset() {
 	*x = StartApplications{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6588,7 +6756,7 @@ func (x *StartApplications) String() string {
 func (*StartApplications) ProtoMessage() {}
 
 func (x *StartApplications) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[76]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6601,7 +6769,7 @@ func (x *StartApplications) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartApplications.ProtoReflect.Descriptor instead.
 func (*StartApplications) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *StartApplications) GetFactoryId() uint32 {
@@ -6641,7 +6809,7 @@ type NextEvents struct {
 
 func (x *NextEvents) Reset() {
 	*x = NextEvents{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6653,7 +6821,7 @@ func (x *NextEvents) String() string {
 func (*NextEvents) ProtoMessage() {}
 
 func (x *NextEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[77]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6666,7 +6834,7 @@ func (x *NextEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextEvents.ProtoReflect.Descriptor instead.
 func (*NextEvents) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{77}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *NextEvents) GetWait() bool {
@@ -6723,7 +6891,7 @@ type LoopTimer struct {
 
 func (x *LoopTimer) Reset() {
 	*x = LoopTimer{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6735,7 +6903,7 @@ func (x *LoopTimer) String() string {
 func (*LoopTimer) ProtoMessage() {}
 
 func (x *LoopTimer) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[78]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6748,7 +6916,7 @@ func (x *LoopTimer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopTimer.ProtoReflect.Descriptor instead.
 func (*LoopTimer) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{78}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LoopTimer) GetId() uint32 {
@@ -6808,7 +6976,7 @@ type HandlerOutput struct {
 
 func (x *HandlerOutput) Reset() {
 	*x = HandlerOutput{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6820,7 +6988,7 @@ func (x *HandlerOutput) String() string {
 func (*HandlerOutput) ProtoMessage() {}
 
 func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[79]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6833,7 +7001,7 @@ func (x *HandlerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerOutput.ProtoReflect.Descriptor instead.
 func (*HandlerOutput) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *HandlerOutput) GetTaskId() uint32 {
@@ -6928,7 +7096,7 @@ type BestEffortSend struct {
 
 func (x *BestEffortSend) Reset() {
 	*x = BestEffortSend{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6940,7 +7108,7 @@ func (x *BestEffortSend) String() string {
 func (*BestEffortSend) ProtoMessage() {}
 
 func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[80]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6953,7 +7121,7 @@ func (x *BestEffortSend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BestEffortSend.ProtoReflect.Descriptor instead.
 func (*BestEffortSend) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{80}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *BestEffortSend) GetDestination() string {
@@ -7019,7 +7187,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7031,7 +7199,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[81]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7044,7 +7212,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{81}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LogLine) GetLevel() string {
@@ -7084,7 +7252,7 @@ type HandlerCall struct {
 
 func (x *HandlerCall) Reset() {
 	*x = HandlerCall{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7096,7 +7264,7 @@ func (x *HandlerCall) String() string {
 func (*HandlerCall) ProtoMessage() {}
 
 func (x *HandlerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[82]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7109,7 +7277,7 @@ func (x *HandlerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerCall.ProtoReflect.Descriptor instead.
 func (*HandlerCall) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *HandlerCall) GetTaskId() uint32 {
@@ -7187,7 +7355,7 @@ type RunEventLoopResponse struct {
 
 func (x *RunEventLoopResponse) Reset() {
 	*x = RunEventLoopResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7199,7 +7367,7 @@ func (x *RunEventLoopResponse) String() string {
 func (*RunEventLoopResponse) ProtoMessage() {}
 
 func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[83]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7212,7 +7380,7 @@ func (x *RunEventLoopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunEventLoopResponse.ProtoReflect.Descriptor instead.
 func (*RunEventLoopResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{83}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RunEventLoopResponse) GetState() *NetworkState {
@@ -7357,7 +7525,7 @@ type NetworkState struct {
 
 func (x *NetworkState) Reset() {
 	*x = NetworkState{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7369,7 +7537,7 @@ func (x *NetworkState) String() string {
 func (*NetworkState) ProtoMessage() {}
 
 func (x *NetworkState) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[84]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7382,7 +7550,7 @@ func (x *NetworkState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkState.ProtoReflect.Descriptor instead.
 func (*NetworkState) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{84}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *NetworkState) GetNetworkId() string {
@@ -7419,7 +7587,7 @@ type LoopOpened struct {
 
 func (x *LoopOpened) Reset() {
 	*x = LoopOpened{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7431,7 +7599,7 @@ func (x *LoopOpened) String() string {
 func (*LoopOpened) ProtoMessage() {}
 
 func (x *LoopOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[85]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7444,7 +7612,7 @@ func (x *LoopOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopOpened.ProtoReflect.Descriptor instead.
 func (*LoopOpened) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{85}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *LoopOpened) GetSeed() uint64 {
@@ -7476,7 +7644,7 @@ type CallResult struct {
 
 func (x *CallResult) Reset() {
 	*x = CallResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7488,7 +7656,7 @@ func (x *CallResult) String() string {
 func (*CallResult) ProtoMessage() {}
 
 func (x *CallResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[86]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7501,7 +7669,7 @@ func (x *CallResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallResult.ProtoReflect.Descriptor instead.
 func (*CallResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{86}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CallResult) GetResponses() [][]byte {
@@ -7540,7 +7708,7 @@ type CallError struct {
 
 func (x *CallError) Reset() {
 	*x = CallError{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7552,7 +7720,7 @@ func (x *CallError) String() string {
 func (*CallError) ProtoMessage() {}
 
 func (x *CallError) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[87]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7565,7 +7733,7 @@ func (x *CallError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallError.ProtoReflect.Descriptor instead.
 func (*CallError) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{87}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *CallError) GetCode() int32 {
@@ -7600,7 +7768,7 @@ type LoopEventBatch struct {
 
 func (x *LoopEventBatch) Reset() {
 	*x = LoopEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7612,7 +7780,7 @@ func (x *LoopEventBatch) String() string {
 func (*LoopEventBatch) ProtoMessage() {}
 
 func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[88]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7625,7 +7793,7 @@ func (x *LoopEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEventBatch.ProtoReflect.Descriptor instead.
 func (*LoopEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{88}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *LoopEventBatch) GetEvents() []*LoopEvent {
@@ -7659,7 +7827,7 @@ type LoopEvent struct {
 
 func (x *LoopEvent) Reset() {
 	*x = LoopEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7671,7 +7839,7 @@ func (x *LoopEvent) String() string {
 func (*LoopEvent) ProtoMessage() {}
 
 func (x *LoopEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[89]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7684,7 +7852,7 @@ func (x *LoopEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopEvent.ProtoReflect.Descriptor instead.
 func (*LoopEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{89}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LoopEvent) GetTaskId() uint32 {
@@ -7855,7 +8023,7 @@ type ApplicationStarted struct {
 
 func (x *ApplicationStarted) Reset() {
 	*x = ApplicationStarted{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7867,7 +8035,7 @@ func (x *ApplicationStarted) String() string {
 func (*ApplicationStarted) ProtoMessage() {}
 
 func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[90]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7880,7 +8048,7 @@ func (x *ApplicationStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationStarted.ProtoReflect.Descriptor instead.
 func (*ApplicationStarted) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{90}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ApplicationStarted) GetNode() string {
@@ -7932,7 +8100,7 @@ type SetSpeedRequest struct {
 
 func (x *SetSpeedRequest) Reset() {
 	*x = SetSpeedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7944,7 +8112,7 @@ func (x *SetSpeedRequest) String() string {
 func (*SetSpeedRequest) ProtoMessage() {}
 
 func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[91]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7957,7 +8125,7 @@ func (x *SetSpeedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedRequest.ProtoReflect.Descriptor instead.
 func (*SetSpeedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{91}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SetSpeedRequest) GetNetwork() string {
@@ -7983,7 +8151,7 @@ type SetSpeedResponse struct {
 
 func (x *SetSpeedResponse) Reset() {
 	*x = SetSpeedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7995,7 +8163,7 @@ func (x *SetSpeedResponse) String() string {
 func (*SetSpeedResponse) ProtoMessage() {}
 
 func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[92]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8008,7 +8176,7 @@ func (x *SetSpeedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSpeedResponse.ProtoReflect.Descriptor instead.
 func (*SetSpeedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{92}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
 // Request message for NetworkService.AwaitConverged.
@@ -8025,7 +8193,7 @@ type AwaitConvergedRequest struct {
 
 func (x *AwaitConvergedRequest) Reset() {
 	*x = AwaitConvergedRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8037,7 +8205,7 @@ func (x *AwaitConvergedRequest) String() string {
 func (*AwaitConvergedRequest) ProtoMessage() {}
 
 func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[93]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8050,7 +8218,7 @@ func (x *AwaitConvergedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedRequest.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{93}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AwaitConvergedRequest) GetNetwork() string {
@@ -8081,7 +8249,7 @@ type AwaitConvergedResponse struct {
 
 func (x *AwaitConvergedResponse) Reset() {
 	*x = AwaitConvergedResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8093,7 +8261,7 @@ func (x *AwaitConvergedResponse) String() string {
 func (*AwaitConvergedResponse) ProtoMessage() {}
 
 func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8106,7 +8274,7 @@ func (x *AwaitConvergedResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitConvergedResponse.ProtoReflect.Descriptor instead.
 func (*AwaitConvergedResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
@@ -8143,7 +8311,7 @@ type NetworkEventFilter struct {
 
 func (x *NetworkEventFilter) Reset() {
 	*x = NetworkEventFilter{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8155,7 +8323,7 @@ func (x *NetworkEventFilter) String() string {
 func (*NetworkEventFilter) ProtoMessage() {}
 
 func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8168,7 +8336,7 @@ func (x *NetworkEventFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventFilter.ProtoReflect.Descriptor instead.
 func (*NetworkEventFilter) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *NetworkEventFilter) GetNodes() []string {
@@ -8222,7 +8390,7 @@ type WatchNetworkRequest struct {
 
 func (x *WatchNetworkRequest) Reset() {
 	*x = WatchNetworkRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8234,7 +8402,7 @@ func (x *WatchNetworkRequest) String() string {
 func (*WatchNetworkRequest) ProtoMessage() {}
 
 func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[96]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8247,7 +8415,7 @@ func (x *WatchNetworkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkRequest.ProtoReflect.Descriptor instead.
 func (*WatchNetworkRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{96}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *WatchNetworkRequest) GetNetwork() string {
@@ -8306,7 +8474,7 @@ type WatchNetworkResponse struct {
 
 func (x *WatchNetworkResponse) Reset() {
 	*x = WatchNetworkResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8318,7 +8486,7 @@ func (x *WatchNetworkResponse) String() string {
 func (*WatchNetworkResponse) ProtoMessage() {}
 
 func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[97]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8331,7 +8499,7 @@ func (x *WatchNetworkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchNetworkResponse.ProtoReflect.Descriptor instead.
 func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{97}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
@@ -8444,7 +8612,7 @@ type NetworkEventBatch struct {
 
 func (x *NetworkEventBatch) Reset() {
 	*x = NetworkEventBatch{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8456,7 +8624,7 @@ func (x *NetworkEventBatch) String() string {
 func (*NetworkEventBatch) ProtoMessage() {}
 
 func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[98]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8469,7 +8637,7 @@ func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
 func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{98}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
@@ -8508,7 +8676,7 @@ type NetworkEvent struct {
 
 func (x *NetworkEvent) Reset() {
 	*x = NetworkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8520,7 +8688,7 @@ func (x *NetworkEvent) String() string {
 func (*NetworkEvent) ProtoMessage() {}
 
 func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[99]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8533,7 +8701,7 @@ func (x *NetworkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkEvent.ProtoReflect.Descriptor instead.
 func (*NetworkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{99}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *NetworkEvent) GetOffset() uint64 {
@@ -8701,7 +8869,7 @@ type MoveEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The position before the move. Unset if the node had not been placed.
 	Start *Position `protobuf:"bytes,1,opt,name=start,proto3" json:"start,omitempty"`
-	// The destination.
+	// The destination. Unset if the node no longer has a position, for example after a vehicle has left a trace.
 	End *Position `protobuf:"bytes,2,opt,name=end,proto3" json:"end,omitempty"`
 	// The travel time, which is zero if the node was placed at once.
 	Duration      *durationpb.Duration `protobuf:"bytes,3,opt,name=duration,proto3" json:"duration,omitempty"`
@@ -8711,7 +8879,7 @@ type MoveEvent struct {
 
 func (x *MoveEvent) Reset() {
 	*x = MoveEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +8891,7 @@ func (x *MoveEvent) String() string {
 func (*MoveEvent) ProtoMessage() {}
 
 func (x *MoveEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +8904,7 @@ func (x *MoveEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveEvent.ProtoReflect.Descriptor instead.
 func (*MoveEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *MoveEvent) GetStart() *Position {
@@ -8775,7 +8943,7 @@ type MemberEvent struct {
 
 func (x *MemberEvent) Reset() {
 	*x = MemberEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8787,7 +8955,7 @@ func (x *MemberEvent) String() string {
 func (*MemberEvent) ProtoMessage() {}
 
 func (x *MemberEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[101]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8800,7 +8968,7 @@ func (x *MemberEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEvent.ProtoReflect.Descriptor instead.
 func (*MemberEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{101}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *MemberEvent) GetName() string {
@@ -8843,7 +9011,7 @@ type PacketEvent struct {
 
 func (x *PacketEvent) Reset() {
 	*x = PacketEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8855,7 +9023,7 @@ func (x *PacketEvent) String() string {
 func (*PacketEvent) ProtoMessage() {}
 
 func (x *PacketEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[102]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8868,7 +9036,7 @@ func (x *PacketEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketEvent.ProtoReflect.Descriptor instead.
 func (*PacketEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{102}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *PacketEvent) GetReceiver() string {
@@ -8923,7 +9091,7 @@ type AcceptedEvent struct {
 
 func (x *AcceptedEvent) Reset() {
 	*x = AcceptedEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8935,7 +9103,7 @@ func (x *AcceptedEvent) String() string {
 func (*AcceptedEvent) ProtoMessage() {}
 
 func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[103]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8948,7 +9116,7 @@ func (x *AcceptedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcceptedEvent.ProtoReflect.Descriptor instead.
 func (*AcceptedEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *AcceptedEvent) GetOrigin() string {
@@ -8992,7 +9160,7 @@ type LinkEvent struct {
 
 func (x *LinkEvent) Reset() {
 	*x = LinkEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9004,7 +9172,7 @@ func (x *LinkEvent) String() string {
 func (*LinkEvent) ProtoMessage() {}
 
 func (x *LinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[104]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9017,7 +9185,7 @@ func (x *LinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkEvent.ProtoReflect.Descriptor instead.
 func (*LinkEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{104}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *LinkEvent) GetPeer() string {
@@ -9051,7 +9219,7 @@ type FaultEvent struct {
 
 func (x *FaultEvent) Reset() {
 	*x = FaultEvent{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9063,7 +9231,7 @@ func (x *FaultEvent) String() string {
 func (*FaultEvent) ProtoMessage() {}
 
 func (x *FaultEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[105]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9076,7 +9244,7 @@ func (x *FaultEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultEvent.ProtoReflect.Descriptor instead.
 func (*FaultEvent) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{105}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *FaultEvent) GetId() string {
@@ -9122,7 +9290,7 @@ type PacketTotal struct {
 
 func (x *PacketTotal) Reset() {
 	*x = PacketTotal{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9134,7 +9302,7 @@ func (x *PacketTotal) String() string {
 func (*PacketTotal) ProtoMessage() {}
 
 func (x *PacketTotal) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[106]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9147,7 +9315,7 @@ func (x *PacketTotal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PacketTotal.ProtoReflect.Descriptor instead.
 func (*PacketTotal) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{106}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *PacketTotal) GetKind() string {
@@ -9196,7 +9364,7 @@ type NetworkAggregate struct {
 
 func (x *NetworkAggregate) Reset() {
 	*x = NetworkAggregate{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9208,7 +9376,7 @@ func (x *NetworkAggregate) String() string {
 func (*NetworkAggregate) ProtoMessage() {}
 
 func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[107]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9221,7 +9389,7 @@ func (x *NetworkAggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkAggregate.ProtoReflect.Descriptor instead.
 func (*NetworkAggregate) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{107}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
@@ -9297,7 +9465,7 @@ type RumorAtNode struct {
 
 func (x *RumorAtNode) Reset() {
 	*x = RumorAtNode{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9309,7 +9477,7 @@ func (x *RumorAtNode) String() string {
 func (*RumorAtNode) ProtoMessage() {}
 
 func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[108]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9322,7 +9490,7 @@ func (x *RumorAtNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorAtNode.ProtoReflect.Descriptor instead.
 func (*RumorAtNode) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{108}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *RumorAtNode) GetOrigin() string {
@@ -9371,7 +9539,7 @@ type ExplainRequest struct {
 
 func (x *ExplainRequest) Reset() {
 	*x = ExplainRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9383,7 +9551,7 @@ func (x *ExplainRequest) String() string {
 func (*ExplainRequest) ProtoMessage() {}
 
 func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[109]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9396,7 +9564,7 @@ func (x *ExplainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainRequest.ProtoReflect.Descriptor instead.
 func (*ExplainRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{109}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExplainRequest) GetNetwork() string {
@@ -9442,7 +9610,7 @@ type PrivateMessageQuery struct {
 
 func (x *PrivateMessageQuery) Reset() {
 	*x = PrivateMessageQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9454,7 +9622,7 @@ func (x *PrivateMessageQuery) String() string {
 func (*PrivateMessageQuery) ProtoMessage() {}
 
 func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[110]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9467,7 +9635,7 @@ func (x *PrivateMessageQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrivateMessageQuery.ProtoReflect.Descriptor instead.
 func (*PrivateMessageQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{110}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PrivateMessageQuery) GetOrigin() string {
@@ -9504,7 +9672,7 @@ type DownloadQuery struct {
 
 func (x *DownloadQuery) Reset() {
 	*x = DownloadQuery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9516,7 +9684,7 @@ func (x *DownloadQuery) String() string {
 func (*DownloadQuery) ProtoMessage() {}
 
 func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[111]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9529,7 +9697,7 @@ func (x *DownloadQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadQuery.ProtoReflect.Descriptor instead.
 func (*DownloadQuery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{111}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *DownloadQuery) GetNode() string {
@@ -9574,7 +9742,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9586,7 +9754,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[112]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9599,7 +9767,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{112}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Delivery) GetStatus() DeliveryStatus {
@@ -9686,7 +9854,7 @@ type ExplainResponse struct {
 
 func (x *ExplainResponse) Reset() {
 	*x = ExplainResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9698,7 +9866,7 @@ func (x *ExplainResponse) String() string {
 func (*ExplainResponse) ProtoMessage() {}
 
 func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[113]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9711,7 +9879,7 @@ func (x *ExplainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainResponse.ProtoReflect.Descriptor instead.
 func (*ExplainResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{113}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ExplainResponse) GetConverged() bool {
@@ -9774,7 +9942,7 @@ type MissingRumors struct {
 
 func (x *MissingRumors) Reset() {
 	*x = MissingRumors{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9786,7 +9954,7 @@ func (x *MissingRumors) String() string {
 func (*MissingRumors) ProtoMessage() {}
 
 func (x *MissingRumors) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[114]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9799,7 +9967,7 @@ func (x *MissingRumors) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingRumors.ProtoReflect.Descriptor instead.
 func (*MissingRumors) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{114}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *MissingRumors) GetNode() string {
@@ -9880,7 +10048,7 @@ type Obstacle struct {
 
 func (x *Obstacle) Reset() {
 	*x = Obstacle{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9892,7 +10060,7 @@ func (x *Obstacle) String() string {
 func (*Obstacle) ProtoMessage() {}
 
 func (x *Obstacle) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[115]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9905,7 +10073,7 @@ func (x *Obstacle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Obstacle.ProtoReflect.Descriptor instead.
 func (*Obstacle) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{115}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Obstacle) GetKind() ObstacleKind {
@@ -9979,7 +10147,7 @@ type NetworkRumor struct {
 
 func (x *NetworkRumor) Reset() {
 	*x = NetworkRumor{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9991,7 +10159,7 @@ func (x *NetworkRumor) String() string {
 func (*NetworkRumor) ProtoMessage() {}
 
 func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[116]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10004,7 +10172,7 @@ func (x *NetworkRumor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRumor.ProtoReflect.Descriptor instead.
 func (*NetworkRumor) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{116}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *NetworkRumor) GetOrigin() string {
@@ -10085,7 +10253,7 @@ type ListRumorsRequest struct {
 
 func (x *ListRumorsRequest) Reset() {
 	*x = ListRumorsRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10097,7 +10265,7 @@ func (x *ListRumorsRequest) String() string {
 func (*ListRumorsRequest) ProtoMessage() {}
 
 func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[117]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10110,7 +10278,7 @@ func (x *ListRumorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsRequest.ProtoReflect.Descriptor instead.
 func (*ListRumorsRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{117}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ListRumorsRequest) GetNetwork() string {
@@ -10147,7 +10315,7 @@ type ListRumorsResponse struct {
 
 func (x *ListRumorsResponse) Reset() {
 	*x = ListRumorsResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10159,7 +10327,7 @@ func (x *ListRumorsResponse) String() string {
 func (*ListRumorsResponse) ProtoMessage() {}
 
 func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[118]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10172,7 +10340,7 @@ func (x *ListRumorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRumorsResponse.ProtoReflect.Descriptor instead.
 func (*ListRumorsResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{118}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ListRumorsResponse) GetRumors() []*NetworkRumor {
@@ -10210,7 +10378,7 @@ type GetRumorRequest struct {
 
 func (x *GetRumorRequest) Reset() {
 	*x = GetRumorRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10222,7 +10390,7 @@ func (x *GetRumorRequest) String() string {
 func (*GetRumorRequest) ProtoMessage() {}
 
 func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[119]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10235,7 +10403,7 @@ func (x *GetRumorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorRequest.ProtoReflect.Descriptor instead.
 func (*GetRumorRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{119}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *GetRumorRequest) GetNetwork() string {
@@ -10295,7 +10463,7 @@ type GetRumorResponse struct {
 
 func (x *GetRumorResponse) Reset() {
 	*x = GetRumorResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10307,7 +10475,7 @@ func (x *GetRumorResponse) String() string {
 func (*GetRumorResponse) ProtoMessage() {}
 
 func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[120]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10320,7 +10488,7 @@ func (x *GetRumorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRumorResponse.ProtoReflect.Descriptor instead.
 func (*GetRumorResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{120}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *GetRumorResponse) GetRumor() *NetworkRumor {
@@ -10365,7 +10533,7 @@ type RumorArrival struct {
 
 func (x *RumorArrival) Reset() {
 	*x = RumorArrival{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10377,7 +10545,7 @@ func (x *RumorArrival) String() string {
 func (*RumorArrival) ProtoMessage() {}
 
 func (x *RumorArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[121]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10390,7 +10558,7 @@ func (x *RumorArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RumorArrival.ProtoReflect.Descriptor instead.
 func (*RumorArrival) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{121}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RumorArrival) GetNode() string {
@@ -10446,7 +10614,7 @@ type ListOutputLinesRequest struct {
 
 func (x *ListOutputLinesRequest) Reset() {
 	*x = ListOutputLinesRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10458,7 +10626,7 @@ func (x *ListOutputLinesRequest) String() string {
 func (*ListOutputLinesRequest) ProtoMessage() {}
 
 func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[122]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10471,7 +10639,7 @@ func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{122}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListOutputLinesRequest) GetNetwork() string {
@@ -10514,7 +10682,7 @@ type ListOutputLinesResponse struct {
 
 func (x *ListOutputLinesResponse) Reset() {
 	*x = ListOutputLinesResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10526,7 +10694,7 @@ func (x *ListOutputLinesResponse) String() string {
 func (*ListOutputLinesResponse) ProtoMessage() {}
 
 func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[123]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10539,7 +10707,7 @@ func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
 func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{123}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ListOutputLinesResponse) GetLines() []string {
@@ -10564,7 +10732,7 @@ type ListNodeFailuresRequest struct {
 
 func (x *ListNodeFailuresRequest) Reset() {
 	*x = ListNodeFailuresRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10576,7 +10744,7 @@ func (x *ListNodeFailuresRequest) String() string {
 func (*ListNodeFailuresRequest) ProtoMessage() {}
 
 func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[124]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10589,7 +10757,7 @@ func (x *ListNodeFailuresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeFailuresRequest.ProtoReflect.Descriptor instead.
 func (*ListNodeFailuresRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{124}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ListNodeFailuresRequest) GetNetwork() string {
@@ -10627,7 +10795,7 @@ type ListNodeFailuresResponse struct {
 
 func (x *ListNodeFailuresResponse) Reset() {
 	*x = ListNodeFailuresResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10639,7 +10807,7 @@ func (x *ListNodeFailuresResponse) String() string {
 func (*ListNodeFailuresResponse) ProtoMessage() {}
 
 func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[125]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10652,7 +10820,7 @@ func (x *ListNodeFailuresResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNodeFailuresResponse.ProtoReflect.Descriptor instead.
 func (*ListNodeFailuresResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{125}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ListNodeFailuresResponse) GetFailures() []*NodeFailure {
@@ -10685,7 +10853,7 @@ type NodeFailure struct {
 
 func (x *NodeFailure) Reset() {
 	*x = NodeFailure{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10697,7 +10865,7 @@ func (x *NodeFailure) String() string {
 func (*NodeFailure) ProtoMessage() {}
 
 func (x *NodeFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[126]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10710,7 +10878,7 @@ func (x *NodeFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeFailure.ProtoReflect.Descriptor instead.
 func (*NodeFailure) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{126}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *NodeFailure) GetNode() string {
@@ -10747,7 +10915,7 @@ type GetReportRequest struct {
 
 func (x *GetReportRequest) Reset() {
 	*x = GetReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10759,7 +10927,7 @@ func (x *GetReportRequest) String() string {
 func (*GetReportRequest) ProtoMessage() {}
 
 func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[127]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10772,7 +10940,7 @@ func (x *GetReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportRequest.ProtoReflect.Descriptor instead.
 func (*GetReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{127}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *GetReportRequest) GetNetwork() string {
@@ -10808,7 +10976,7 @@ type GetReportResponse struct {
 
 func (x *GetReportResponse) Reset() {
 	*x = GetReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10820,7 +10988,7 @@ func (x *GetReportResponse) String() string {
 func (*GetReportResponse) ProtoMessage() {}
 
 func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[128]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10833,7 +11001,7 @@ func (x *GetReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReportResponse.ProtoReflect.Descriptor instead.
 func (*GetReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{128}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *GetReportResponse) GetReport() *NetworkReport {
@@ -10884,7 +11052,7 @@ type RunResult struct {
 
 func (x *RunResult) Reset() {
 	*x = RunResult{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10896,7 +11064,7 @@ func (x *RunResult) String() string {
 func (*RunResult) ProtoMessage() {}
 
 func (x *RunResult) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[129]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10909,7 +11077,7 @@ func (x *RunResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunResult.ProtoReflect.Descriptor instead.
 func (*RunResult) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{129}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *RunResult) GetOutcome() Outcome {
@@ -10973,7 +11141,7 @@ type Violation struct {
 
 func (x *Violation) Reset() {
 	*x = Violation{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10985,7 +11153,7 @@ func (x *Violation) String() string {
 func (*Violation) ProtoMessage() {}
 
 func (x *Violation) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[130]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10998,7 +11166,7 @@ func (x *Violation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Violation.ProtoReflect.Descriptor instead.
 func (*Violation) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{130}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Violation) GetRequirement() string {
@@ -11070,7 +11238,7 @@ type OutputLine struct {
 
 func (x *OutputLine) Reset() {
 	*x = OutputLine{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11082,7 +11250,7 @@ func (x *OutputLine) String() string {
 func (*OutputLine) ProtoMessage() {}
 
 func (x *OutputLine) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[131]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11095,7 +11263,7 @@ func (x *OutputLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
 func (*OutputLine) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{131}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *OutputLine) GetTime() *durationpb.Duration {
@@ -11131,7 +11299,7 @@ type Evidence struct {
 
 func (x *Evidence) Reset() {
 	*x = Evidence{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11143,7 +11311,7 @@ func (x *Evidence) String() string {
 func (*Evidence) ProtoMessage() {}
 
 func (x *Evidence) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[132]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11156,7 +11324,7 @@ func (x *Evidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evidence.ProtoReflect.Descriptor instead.
 func (*Evidence) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{132}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Evidence) GetTime() *durationpb.Duration {
@@ -11255,7 +11423,7 @@ type NetworkReport struct {
 
 func (x *NetworkReport) Reset() {
 	*x = NetworkReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11267,7 +11435,7 @@ func (x *NetworkReport) String() string {
 func (*NetworkReport) ProtoMessage() {}
 
 func (x *NetworkReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[133]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11280,7 +11448,7 @@ func (x *NetworkReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkReport.ProtoReflect.Descriptor instead.
 func (*NetworkReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{133}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *NetworkReport) GetVersion() string {
@@ -11461,7 +11629,7 @@ type StablePairsReport struct {
 
 func (x *StablePairsReport) Reset() {
 	*x = StablePairsReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11473,7 +11641,7 @@ func (x *StablePairsReport) String() string {
 func (*StablePairsReport) ProtoMessage() {}
 
 func (x *StablePairsReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[134]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11486,7 +11654,7 @@ func (x *StablePairsReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StablePairsReport.ProtoReflect.Descriptor instead.
 func (*StablePairsReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{134}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *StablePairsReport) GetPairCount() uint64 {
@@ -11530,7 +11698,7 @@ type MembershipReport struct {
 
 func (x *MembershipReport) Reset() {
 	*x = MembershipReport{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11542,7 +11710,7 @@ func (x *MembershipReport) String() string {
 func (*MembershipReport) ProtoMessage() {}
 
 func (x *MembershipReport) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[135]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11555,7 +11723,7 @@ func (x *MembershipReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembershipReport.ProtoReflect.Descriptor instead.
 func (*MembershipReport) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{135}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *MembershipReport) GetDetectionTime() *durationpb.Duration {
@@ -11607,7 +11775,7 @@ type CoverageTime struct {
 
 func (x *CoverageTime) Reset() {
 	*x = CoverageTime{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11619,7 +11787,7 @@ func (x *CoverageTime) String() string {
 func (*CoverageTime) ProtoMessage() {}
 
 func (x *CoverageTime) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[136]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11632,7 +11800,7 @@ func (x *CoverageTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageTime.ProtoReflect.Descriptor instead.
 func (*CoverageTime) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{136}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *CoverageTime) GetFraction() float64 {
@@ -11667,7 +11835,7 @@ type GetFailureReportRequest struct {
 
 func (x *GetFailureReportRequest) Reset() {
 	*x = GetFailureReportRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11679,7 +11847,7 @@ func (x *GetFailureReportRequest) String() string {
 func (*GetFailureReportRequest) ProtoMessage() {}
 
 func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[137]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11692,7 +11860,7 @@ func (x *GetFailureReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportRequest.ProtoReflect.Descriptor instead.
 func (*GetFailureReportRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{137}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *GetFailureReportRequest) GetNetwork() string {
@@ -11743,7 +11911,7 @@ type GetFailureReportResponse struct {
 
 func (x *GetFailureReportResponse) Reset() {
 	*x = GetFailureReportResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11755,7 +11923,7 @@ func (x *GetFailureReportResponse) String() string {
 func (*GetFailureReportResponse) ProtoMessage() {}
 
 func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[138]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11768,7 +11936,7 @@ func (x *GetFailureReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFailureReportResponse.ProtoReflect.Descriptor instead.
 func (*GetFailureReportResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{138}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *GetFailureReportResponse) GetText() string {
@@ -11810,7 +11978,7 @@ type GetReplayRequest struct {
 
 func (x *GetReplayRequest) Reset() {
 	*x = GetReplayRequest{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11822,7 +11990,7 @@ func (x *GetReplayRequest) String() string {
 func (*GetReplayRequest) ProtoMessage() {}
 
 func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[139]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11835,7 +12003,7 @@ func (x *GetReplayRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayRequest.ProtoReflect.Descriptor instead.
 func (*GetReplayRequest) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{139}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *GetReplayRequest) GetNetwork() string {
@@ -11859,7 +12027,7 @@ type GetReplayResponse struct {
 
 func (x *GetReplayResponse) Reset() {
 	*x = GetReplayResponse{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11871,7 +12039,7 @@ func (x *GetReplayResponse) String() string {
 func (*GetReplayResponse) ProtoMessage() {}
 
 func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[140]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11884,7 +12052,7 @@ func (x *GetReplayResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetReplayResponse.ProtoReflect.Descriptor instead.
 func (*GetReplayResponse) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{140}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *GetReplayResponse) GetReplay() *Replay {
@@ -11921,7 +12089,7 @@ type Replay struct {
 
 func (x *Replay) Reset() {
 	*x = Replay{}
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[141]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11933,7 +12101,7 @@ func (x *Replay) String() string {
 func (*Replay) ProtoMessage() {}
 
 func (x *Replay) ProtoReflect() protoreflect.Message {
-	mi := &file_peerster_v1alpha_network_proto_msgTypes[141]
+	mi := &file_peerster_v1alpha_network_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11946,7 +12114,7 @@ func (x *Replay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replay.ProtoReflect.Descriptor instead.
 func (*Replay) Descriptor() ([]byte, []int) {
-	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{141}
+	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Replay) GetNetwork() *CreateNetworkRequest {
@@ -11981,7 +12149,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xaf\x06\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xa3\a\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -12011,8 +12179,14 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"radioRange\x88\x01\x01\x12\x1a\n" +
 	"\btopology\x18\x14 \x01(\tR\btopology\x124\n" +
 	"\bend_time\x18\x15 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x129\n" +
-	"\trecording\x18\x16 \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecordingB\x0e\n" +
-	"\f_radio_range\"\x8b\x02\n" +
+	"\trecording\x18\x16 \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecording\x12*\n" +
+	"\x0emobility_range\x18\x17 \x01(\x01H\x01R\rmobilityRange\x88\x01\x01\x123\n" +
+	"\averdict\x18\x18 \x01(\v2\x19.peerster.v1alpha.VerdictR\averdictB\x0e\n" +
+	"\f_radio_rangeB\x11\n" +
+	"\x0f_mobility_range\"m\n" +
+	"\aVerdict\x12-\n" +
+	"\x04time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04time\x123\n" +
+	"\x06result\x18\x02 \x01(\v2\x1b.peerster.v1alpha.RunResultR\x06result\"\x8b\x02\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.peerster.v1alpha.NodeStateR\x05state\x12%\n" +
@@ -12319,7 +12493,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"|\n" +
 	"\rRestartAction\x125\n" +
 	"\x05nodes\x18\x01 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\x124\n" +
-	"\x06memory\x18\x02 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"\xc2\x05\n" +
+	"\x06memory\x18\x02 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"\xf6\x05\n" +
 	"\rTimelineEntry\x12)\n" +
 	"\x02at\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x02at\x12/\n" +
 	"\x05fault\x18\x02 \x01(\v2\x17.peerster.v1alpha.FaultH\x00R\x05fault\x122\n" +
@@ -12334,8 +12508,15 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	" \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x04link\x127\n" +
 	"\x06unlink\x18\v \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x06unlink\x12;\n" +
 	"\apublish\x18\f \x01(\v2\x1f.peerster.v1alpha.PublishActionH\x00R\apublish\x12\x18\n" +
-	"\x06settle\x18\r \x01(\bH\x00R\x06settleB\b\n" +
-	"\x06action\"\xd9\x01\n" +
+	"\x06settle\x18\r \x01(\bH\x00R\x06settle\x122\n" +
+	"\x04move\x18\x0e \x01(\v2\x1c.peerster.v1alpha.MoveActionH\x00R\x04moveB\b\n" +
+	"\x06action\"R\n" +
+	"\n" +
+	"MoveAction\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\f\n" +
+	"\x01x\x18\x02 \x01(\x01R\x01x\x12\f\n" +
+	"\x01y\x18\x03 \x01(\x01R\x01y\x12\x14\n" +
+	"\x05speed\x18\x04 \x01(\x01R\x05speed\"\xd9\x01\n" +
 	"\x12RunTimelineRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x129\n" +
 	"\aentries\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\aentries\x12)\n" +
@@ -12926,7 +13107,7 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 }
 
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 147)
+var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
 	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
@@ -12940,447 +13121,453 @@ var file_peerster_v1alpha_network_proto_goTypes = []any{
 	(Outcome)(0),                          // 9: peerster.v1alpha.Outcome
 	(FailureReportFormat)(0),              // 10: peerster.v1alpha.FailureReportFormat
 	(*Network)(nil),                       // 11: peerster.v1alpha.Network
-	(*NetworkNode)(nil),                   // 12: peerster.v1alpha.NetworkNode
-	(*Position)(nil),                      // 13: peerster.v1alpha.Position
-	(*NetworkLink)(nil),                   // 14: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),                 // 15: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),                 // 16: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),                    // 17: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),                  // 18: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),                   // 19: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),              // 20: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),                // 21: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),                // 22: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),              // 23: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),                     // 24: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                         // 25: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),                 // 26: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),               // 27: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                       // 28: peerster.v1alpha.NewNode
-	(*Topology)(nil),                      // 29: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                      // 30: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),                  // 31: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),          // 32: peerster.v1alpha.CreateNetworkRequest
-	(*Recording)(nil),                     // 33: peerster.v1alpha.Recording
-	(*AttachedNode)(nil),                  // 34: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),         // 35: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),           // 36: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),          // 37: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),             // 38: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),            // 39: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),          // 40: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),         // 41: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),              // 42: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),             // 43: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),              // 44: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 45: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),               // 46: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),              // 47: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),            // 48: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),           // 49: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),             // 50: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),            // 51: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),           // 52: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),          // 53: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),             // 54: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),            // 55: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),            // 56: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),           // 57: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),               // 58: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),              // 59: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),            // 60: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),           // 61: peerster.v1alpha.RemoveLinksResponse
-	(*MoveNodeRequest)(nil),               // 62: peerster.v1alpha.MoveNodeRequest
-	(*MoveNodeResponse)(nil),              // 63: peerster.v1alpha.MoveNodeResponse
-	(*AddFaultsRequest)(nil),              // 64: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),             // 65: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),             // 66: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),            // 67: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),             // 68: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),            // 69: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),                 // 70: peerster.v1alpha.PublishAction
-	(*RecordedRequest)(nil),               // 71: peerster.v1alpha.RecordedRequest
-	(*HealAction)(nil),                    // 72: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),                 // 73: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),                 // 74: peerster.v1alpha.TimelineEntry
-	(*RunTimelineRequest)(nil),            // 75: peerster.v1alpha.RunTimelineRequest
-	(*RandomFaults)(nil),                  // 76: peerster.v1alpha.RandomFaults
-	(*RunTimelineResponse)(nil),           // 77: peerster.v1alpha.RunTimelineResponse
-	(*AdvanceRequest)(nil),                // 78: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),               // 79: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),            // 80: peerster.v1alpha.ConvergedCondition
-	(*DeliveredCondition)(nil),            // 81: peerster.v1alpha.DeliveredCondition
-	(*EventCondition)(nil),                // 82: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),               // 83: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),              // 84: peerster.v1alpha.RunUntilResponse
-	(*RunEventLoopRequest)(nil),           // 85: peerster.v1alpha.RunEventLoopRequest
-	(*OpenLoop)(nil),                      // 86: peerster.v1alpha.OpenLoop
-	(*StartApplications)(nil),             // 87: peerster.v1alpha.StartApplications
-	(*NextEvents)(nil),                    // 88: peerster.v1alpha.NextEvents
-	(*LoopTimer)(nil),                     // 89: peerster.v1alpha.LoopTimer
-	(*HandlerOutput)(nil),                 // 90: peerster.v1alpha.HandlerOutput
-	(*BestEffortSend)(nil),                // 91: peerster.v1alpha.BestEffortSend
-	(*LogLine)(nil),                       // 92: peerster.v1alpha.LogLine
-	(*HandlerCall)(nil),                   // 93: peerster.v1alpha.HandlerCall
-	(*RunEventLoopResponse)(nil),          // 94: peerster.v1alpha.RunEventLoopResponse
-	(*NetworkState)(nil),                  // 95: peerster.v1alpha.NetworkState
-	(*LoopOpened)(nil),                    // 96: peerster.v1alpha.LoopOpened
-	(*CallResult)(nil),                    // 97: peerster.v1alpha.CallResult
-	(*CallError)(nil),                     // 98: peerster.v1alpha.CallError
-	(*LoopEventBatch)(nil),                // 99: peerster.v1alpha.LoopEventBatch
-	(*LoopEvent)(nil),                     // 100: peerster.v1alpha.LoopEvent
-	(*ApplicationStarted)(nil),            // 101: peerster.v1alpha.ApplicationStarted
-	(*SetSpeedRequest)(nil),               // 102: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),              // 103: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),         // 104: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),        // 105: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),            // 106: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),           // 107: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),          // 108: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEventBatch)(nil),             // 109: peerster.v1alpha.NetworkEventBatch
-	(*NetworkEvent)(nil),                  // 110: peerster.v1alpha.NetworkEvent
-	(*MoveEvent)(nil),                     // 111: peerster.v1alpha.MoveEvent
-	(*MemberEvent)(nil),                   // 112: peerster.v1alpha.MemberEvent
-	(*PacketEvent)(nil),                   // 113: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),                 // 114: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),                     // 115: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),                    // 116: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),                   // 117: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),              // 118: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),                   // 119: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),                // 120: peerster.v1alpha.ExplainRequest
-	(*PrivateMessageQuery)(nil),           // 121: peerster.v1alpha.PrivateMessageQuery
-	(*DownloadQuery)(nil),                 // 122: peerster.v1alpha.DownloadQuery
-	(*Delivery)(nil),                      // 123: peerster.v1alpha.Delivery
-	(*ExplainResponse)(nil),               // 124: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),                 // 125: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                      // 126: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),                  // 127: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),             // 128: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),            // 129: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),               // 130: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),              // 131: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),                  // 132: peerster.v1alpha.RumorArrival
-	(*ListOutputLinesRequest)(nil),        // 133: peerster.v1alpha.ListOutputLinesRequest
-	(*ListOutputLinesResponse)(nil),       // 134: peerster.v1alpha.ListOutputLinesResponse
-	(*ListNodeFailuresRequest)(nil),       // 135: peerster.v1alpha.ListNodeFailuresRequest
-	(*ListNodeFailuresResponse)(nil),      // 136: peerster.v1alpha.ListNodeFailuresResponse
-	(*NodeFailure)(nil),                   // 137: peerster.v1alpha.NodeFailure
-	(*GetReportRequest)(nil),              // 138: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),             // 139: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),                     // 140: peerster.v1alpha.RunResult
-	(*Violation)(nil),                     // 141: peerster.v1alpha.Violation
-	(*OutputLine)(nil),                    // 142: peerster.v1alpha.OutputLine
-	(*Evidence)(nil),                      // 143: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),                 // 144: peerster.v1alpha.NetworkReport
-	(*StablePairsReport)(nil),             // 145: peerster.v1alpha.StablePairsReport
-	(*MembershipReport)(nil),              // 146: peerster.v1alpha.MembershipReport
-	(*CoverageTime)(nil),                  // 147: peerster.v1alpha.CoverageTime
-	(*GetFailureReportRequest)(nil),       // 148: peerster.v1alpha.GetFailureReportRequest
-	(*GetFailureReportResponse)(nil),      // 149: peerster.v1alpha.GetFailureReportResponse
-	(*GetReplayRequest)(nil),              // 150: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),             // 151: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                        // 152: peerster.v1alpha.Replay
-	nil,                                   // 153: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                                   // 154: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                                   // 155: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                                   // 156: peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	nil,                                   // 157: peerster.v1alpha.RunResult.CheckCountsEntry
-	(*durationpb.Duration)(nil),           // 158: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),         // 159: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),            // 160: peerster.v1.Setting
-	(*peersterv1.VersionVectorEntry)(nil), // 161: peerster.v1.VersionVectorEntry
-	(*peersterv1.Heartbeat)(nil),          // 162: peerster.v1.Heartbeat
-	(*peersterv1.NodeMessage)(nil),        // 163: peerster.v1.NodeMessage
-	(*peersterv1.MemberSnapshot)(nil),     // 164: peerster.v1.MemberSnapshot
-	(*peersterv1.MemberChange)(nil),       // 165: peerster.v1.MemberChange
-	(*peersterv1.CaughtUp)(nil),           // 166: peerster.v1.CaughtUp
-	(peersterv1.EventKind)(0),             // 167: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),         // 168: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),         // 169: peerster.v1.TraceEvent
-	(peersterv1.MemberState)(0),           // 170: peerster.v1.MemberState
-	(peersterv1.MemberChangeReason)(0),    // 171: peerster.v1.MemberChangeReason
+	(*Verdict)(nil),                       // 12: peerster.v1alpha.Verdict
+	(*NetworkNode)(nil),                   // 13: peerster.v1alpha.NetworkNode
+	(*Position)(nil),                      // 14: peerster.v1alpha.Position
+	(*NetworkLink)(nil),                   // 15: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 16: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 17: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 18: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 19: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 20: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 21: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 22: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 23: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 24: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 25: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 26: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 27: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 28: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 29: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 30: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 31: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 32: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 33: peerster.v1alpha.CreateNetworkRequest
+	(*Recording)(nil),                     // 34: peerster.v1alpha.Recording
+	(*AttachedNode)(nil),                  // 35: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 36: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 37: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 38: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 39: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 40: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 41: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 42: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 43: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 44: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 45: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 46: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 47: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 48: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 49: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 50: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 51: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 52: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 53: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 54: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 55: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 56: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 57: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 58: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 59: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 60: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 61: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 62: peerster.v1alpha.RemoveLinksResponse
+	(*MoveNodeRequest)(nil),               // 63: peerster.v1alpha.MoveNodeRequest
+	(*MoveNodeResponse)(nil),              // 64: peerster.v1alpha.MoveNodeResponse
+	(*AddFaultsRequest)(nil),              // 65: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 66: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 67: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 68: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 69: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 70: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 71: peerster.v1alpha.PublishAction
+	(*RecordedRequest)(nil),               // 72: peerster.v1alpha.RecordedRequest
+	(*HealAction)(nil),                    // 73: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 74: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 75: peerster.v1alpha.TimelineEntry
+	(*MoveAction)(nil),                    // 76: peerster.v1alpha.MoveAction
+	(*RunTimelineRequest)(nil),            // 77: peerster.v1alpha.RunTimelineRequest
+	(*RandomFaults)(nil),                  // 78: peerster.v1alpha.RandomFaults
+	(*RunTimelineResponse)(nil),           // 79: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 80: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 81: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 82: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 83: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 84: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 85: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 86: peerster.v1alpha.RunUntilResponse
+	(*RunEventLoopRequest)(nil),           // 87: peerster.v1alpha.RunEventLoopRequest
+	(*OpenLoop)(nil),                      // 88: peerster.v1alpha.OpenLoop
+	(*StartApplications)(nil),             // 89: peerster.v1alpha.StartApplications
+	(*NextEvents)(nil),                    // 90: peerster.v1alpha.NextEvents
+	(*LoopTimer)(nil),                     // 91: peerster.v1alpha.LoopTimer
+	(*HandlerOutput)(nil),                 // 92: peerster.v1alpha.HandlerOutput
+	(*BestEffortSend)(nil),                // 93: peerster.v1alpha.BestEffortSend
+	(*LogLine)(nil),                       // 94: peerster.v1alpha.LogLine
+	(*HandlerCall)(nil),                   // 95: peerster.v1alpha.HandlerCall
+	(*RunEventLoopResponse)(nil),          // 96: peerster.v1alpha.RunEventLoopResponse
+	(*NetworkState)(nil),                  // 97: peerster.v1alpha.NetworkState
+	(*LoopOpened)(nil),                    // 98: peerster.v1alpha.LoopOpened
+	(*CallResult)(nil),                    // 99: peerster.v1alpha.CallResult
+	(*CallError)(nil),                     // 100: peerster.v1alpha.CallError
+	(*LoopEventBatch)(nil),                // 101: peerster.v1alpha.LoopEventBatch
+	(*LoopEvent)(nil),                     // 102: peerster.v1alpha.LoopEvent
+	(*ApplicationStarted)(nil),            // 103: peerster.v1alpha.ApplicationStarted
+	(*SetSpeedRequest)(nil),               // 104: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 105: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 106: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 107: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 108: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 109: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 110: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 111: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 112: peerster.v1alpha.NetworkEvent
+	(*MoveEvent)(nil),                     // 113: peerster.v1alpha.MoveEvent
+	(*MemberEvent)(nil),                   // 114: peerster.v1alpha.MemberEvent
+	(*PacketEvent)(nil),                   // 115: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 116: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 117: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 118: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 119: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 120: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 121: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 122: peerster.v1alpha.ExplainRequest
+	(*PrivateMessageQuery)(nil),           // 123: peerster.v1alpha.PrivateMessageQuery
+	(*DownloadQuery)(nil),                 // 124: peerster.v1alpha.DownloadQuery
+	(*Delivery)(nil),                      // 125: peerster.v1alpha.Delivery
+	(*ExplainResponse)(nil),               // 126: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 127: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 128: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 129: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 130: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 131: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 132: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 133: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 134: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 135: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 136: peerster.v1alpha.ListOutputLinesResponse
+	(*ListNodeFailuresRequest)(nil),       // 137: peerster.v1alpha.ListNodeFailuresRequest
+	(*ListNodeFailuresResponse)(nil),      // 138: peerster.v1alpha.ListNodeFailuresResponse
+	(*NodeFailure)(nil),                   // 139: peerster.v1alpha.NodeFailure
+	(*GetReportRequest)(nil),              // 140: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 141: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 142: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 143: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 144: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 145: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 146: peerster.v1alpha.NetworkReport
+	(*StablePairsReport)(nil),             // 147: peerster.v1alpha.StablePairsReport
+	(*MembershipReport)(nil),              // 148: peerster.v1alpha.MembershipReport
+	(*CoverageTime)(nil),                  // 149: peerster.v1alpha.CoverageTime
+	(*GetFailureReportRequest)(nil),       // 150: peerster.v1alpha.GetFailureReportRequest
+	(*GetFailureReportResponse)(nil),      // 151: peerster.v1alpha.GetFailureReportResponse
+	(*GetReplayRequest)(nil),              // 152: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 153: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 154: peerster.v1alpha.Replay
+	nil,                                   // 155: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 156: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 157: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 158: peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	nil,                                   // 159: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 160: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 161: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 162: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 163: peerster.v1.VersionVectorEntry
+	(*peersterv1.Heartbeat)(nil),          // 164: peerster.v1.Heartbeat
+	(*peersterv1.NodeMessage)(nil),        // 165: peerster.v1.NodeMessage
+	(*peersterv1.MemberSnapshot)(nil),     // 166: peerster.v1.MemberSnapshot
+	(*peersterv1.MemberChange)(nil),       // 167: peerster.v1.MemberChange
+	(*peersterv1.CaughtUp)(nil),           // 168: peerster.v1.CaughtUp
+	(peersterv1.EventKind)(0),             // 169: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 170: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 171: peerster.v1.TraceEvent
+	(peersterv1.MemberState)(0),           // 172: peerster.v1.MemberState
+	(peersterv1.MemberChangeReason)(0),    // 173: peerster.v1.MemberChangeReason
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
-	158, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
-	159, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
-	158, // 3: peerster.v1alpha.Network.end_time:type_name -> google.protobuf.Duration
-	33,  // 4: peerster.v1alpha.Network.recording:type_name -> peerster.v1alpha.Recording
-	1,   // 5: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	13,  // 6: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
-	15,  // 7: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 8: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 9: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	158, // 10: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	18,  // 11: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	19,  // 12: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	20,  // 13: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	158, // 14: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	158, // 15: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	158, // 16: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	158, // 17: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	158, // 18: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	158, // 19: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	158, // 20: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	16,  // 21: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	21,  // 22: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	17,  // 23: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	22,  // 24: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	23,  // 25: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	24,  // 26: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	158, // 27: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	158, // 28: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	158, // 29: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	158, // 30: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	26,  // 31: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
-	5,   // 32: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	153, // 33: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	27,  // 34: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	14,  // 35: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	17,  // 36: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
-	0,   // 37: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	29,  // 38: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	30,  // 39: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	28,  // 40: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	154, // 41: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	31,  // 42: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	27,  // 43: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	155, // 44: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	34,  // 45: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	156, // 46: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	33,  // 47: peerster.v1alpha.CreateNetworkRequest.recording:type_name -> peerster.v1alpha.Recording
-	158, // 48: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
-	11,  // 49: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	11,  // 50: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	11,  // 51: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	12,  // 52: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	14,  // 53: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	25,  // 54: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	160, // 55: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	25,  // 56: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
-	12,  // 57: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	14,  // 58: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	28,  // 59: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	12,  // 60: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	15,  // 61: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 62: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 63: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 64: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	12,  // 65: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	15,  // 66: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 67: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	14,  // 68: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 69: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	158, // 70: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
-	25,  // 71: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	25,  // 72: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	71,  // 73: peerster.v1alpha.PublishAction.request:type_name -> peerster.v1alpha.RecordedRequest
-	15,  // 74: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 75: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	158, // 76: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	25,  // 77: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	72,  // 78: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	15,  // 79: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	73,  // 80: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	15,  // 81: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 82: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	28,  // 83: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	15,  // 84: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	14,  // 85: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	14,  // 86: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	70,  // 87: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	74,  // 88: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	76,  // 89: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
-	158, // 90: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
-	15,  // 91: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
-	158, // 92: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	158, // 93: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	158, // 94: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	15,  // 95: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	161, // 96: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	106, // 97: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	80,  // 98: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	81,  // 99: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	82,  // 100: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	158, // 101: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	158, // 102: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	89,  // 103: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	90,  // 104: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
-	86,  // 105: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	87,  // 106: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	88,  // 107: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	93,  // 108: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	158, // 109: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	15,  // 110: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	158, // 111: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	158, // 112: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	158, // 113: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	91,  // 114: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
-	92,  // 115: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
-	158, // 116: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	95,  // 117: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	99,  // 118: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	96,  // 119: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	97,  // 120: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	98,  // 121: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	162, // 122: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	158, // 123: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	159, // 124: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	98,  // 125: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	100, // 126: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	101, // 127: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	97,  // 128: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	163, // 129: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	164, // 130: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	165, // 131: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	166, // 132: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	158, // 133: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	158, // 134: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	161, // 135: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 136: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	167, // 137: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	106, // 138: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	158, // 139: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	168, // 140: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	109, // 141: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	118, // 142: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	162, // 143: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	110, // 144: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	158, // 145: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	113, // 146: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	114, // 147: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 148: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	115, // 149: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	116, // 150: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	169, // 151: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	112, // 152: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	111, // 153: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
-	13,  // 154: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
-	13,  // 155: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
-	158, // 156: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
-	170, // 157: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	171, // 158: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	158, // 159: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	25,  // 160: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
-	158, // 161: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	158, // 162: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	117, // 163: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	119, // 164: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	121, // 165: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	122, // 166: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 167: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	14,  // 168: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	125, // 169: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	123, // 170: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	126, // 171: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 172: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	14,  // 173: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	158, // 174: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	158, // 175: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	127, // 176: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	127, // 177: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	132, // 178: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	158, // 179: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	158, // 180: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	137, // 181: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
-	8,   // 182: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
-	144, // 183: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	140, // 184: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	9,   // 185: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	141, // 186: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	157, // 187: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	158, // 188: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	143, // 189: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	142, // 190: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	158, // 191: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	158, // 192: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 193: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	158, // 194: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	147, // 195: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	117, // 196: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	158, // 197: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	146, // 198: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	145, // 199: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
-	158, // 200: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
-	158, // 201: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	158, // 202: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	10,  // 203: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
-	152, // 204: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	32,  // 205: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	74,  // 206: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	158, // 207: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	32,  // 208: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	36,  // 209: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	38,  // 210: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	40,  // 211: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	42,  // 212: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	44,  // 213: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	46,  // 214: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	48,  // 215: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	50,  // 216: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	52,  // 217: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	54,  // 218: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	56,  // 219: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	58,  // 220: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	60,  // 221: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	62,  // 222: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
-	64,  // 223: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	66,  // 224: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	68,  // 225: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	75,  // 226: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	78,  // 227: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	83,  // 228: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	85,  // 229: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	102, // 230: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	104, // 231: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	107, // 232: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	120, // 233: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	128, // 234: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	130, // 235: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	133, // 236: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	135, // 237: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
-	138, // 238: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	150, // 239: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	148, // 240: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	35,  // 241: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	37,  // 242: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	39,  // 243: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	41,  // 244: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	43,  // 245: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	45,  // 246: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	47,  // 247: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	49,  // 248: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	51,  // 249: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	53,  // 250: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	55,  // 251: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	57,  // 252: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	59,  // 253: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	61,  // 254: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	63,  // 255: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
-	65,  // 256: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	67,  // 257: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	69,  // 258: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	77,  // 259: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	79,  // 260: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	84,  // 261: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	94,  // 262: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	103, // 263: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	105, // 264: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	108, // 265: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	124, // 266: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	129, // 267: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	131, // 268: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	134, // 269: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	136, // 270: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
-	139, // 271: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	151, // 272: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	149, // 273: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	241, // [241:274] is the sub-list for method output_type
-	208, // [208:241] is the sub-list for method input_type
-	208, // [208:208] is the sub-list for extension type_name
-	208, // [208:208] is the sub-list for extension extendee
-	0,   // [0:208] is the sub-list for field type_name
+	160, // 1: peerster.v1alpha.Network.time:type_name -> google.protobuf.Duration
+	161, // 2: peerster.v1alpha.Network.create_time:type_name -> google.protobuf.Timestamp
+	160, // 3: peerster.v1alpha.Network.end_time:type_name -> google.protobuf.Duration
+	34,  // 4: peerster.v1alpha.Network.recording:type_name -> peerster.v1alpha.Recording
+	12,  // 5: peerster.v1alpha.Network.verdict:type_name -> peerster.v1alpha.Verdict
+	160, // 6: peerster.v1alpha.Verdict.time:type_name -> google.protobuf.Duration
+	142, // 7: peerster.v1alpha.Verdict.result:type_name -> peerster.v1alpha.RunResult
+	1,   // 8: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
+	14,  // 9: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
+	16,  // 10: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 11: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 12: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	160, // 13: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	19,  // 14: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	20,  // 15: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	21,  // 16: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	160, // 17: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	160, // 18: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	160, // 19: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	160, // 20: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	160, // 21: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	160, // 22: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	160, // 23: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	17,  // 24: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	22,  // 25: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	18,  // 26: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	23,  // 27: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	24,  // 28: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	25,  // 29: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	160, // 30: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	160, // 31: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	160, // 32: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	160, // 33: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	27,  // 34: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	5,   // 35: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
+	155, // 36: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	28,  // 37: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	15,  // 38: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	18,  // 39: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	0,   // 40: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
+	30,  // 41: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	31,  // 42: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	29,  // 43: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	156, // 44: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	32,  // 45: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	28,  // 46: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	157, // 47: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	35,  // 48: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	158, // 49: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	34,  // 50: peerster.v1alpha.CreateNetworkRequest.recording:type_name -> peerster.v1alpha.Recording
+	160, // 51: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
+	11,  // 52: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	11,  // 53: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	11,  // 54: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	13,  // 55: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	15,  // 56: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	26,  // 57: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	162, // 58: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	26,  // 59: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	13,  // 60: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	15,  // 61: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	29,  // 62: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	13,  // 63: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	16,  // 64: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 65: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 66: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 67: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
+	13,  // 68: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	16,  // 69: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 70: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 71: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	15,  // 72: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	160, // 73: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
+	26,  // 74: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	26,  // 75: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	72,  // 76: peerster.v1alpha.PublishAction.request:type_name -> peerster.v1alpha.RecordedRequest
+	16,  // 77: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 78: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
+	160, // 79: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	26,  // 80: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	73,  // 81: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	16,  // 82: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	74,  // 83: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	16,  // 84: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 85: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	29,  // 86: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	16,  // 87: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 88: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	15,  // 89: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	71,  // 90: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	76,  // 91: peerster.v1alpha.TimelineEntry.move:type_name -> peerster.v1alpha.MoveAction
+	75,  // 92: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	78,  // 93: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
+	160, // 94: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
+	16,  // 95: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
+	160, // 96: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	160, // 97: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	160, // 98: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	16,  // 99: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	163, // 100: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	108, // 101: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	82,  // 102: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	83,  // 103: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	84,  // 104: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	160, // 105: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	160, // 106: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	91,  // 107: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	92,  // 108: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	88,  // 109: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	89,  // 110: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	90,  // 111: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	95,  // 112: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	160, // 113: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	16,  // 114: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	160, // 115: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	160, // 116: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	160, // 117: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	93,  // 118: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	94,  // 119: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	160, // 120: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	97,  // 121: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	101, // 122: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	98,  // 123: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	99,  // 124: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	100, // 125: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	164, // 126: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	160, // 127: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	161, // 128: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	100, // 129: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	102, // 130: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	103, // 131: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	99,  // 132: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	165, // 133: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	166, // 134: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	167, // 135: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	168, // 136: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	160, // 137: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	160, // 138: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	163, // 139: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 140: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	169, // 141: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	108, // 142: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	160, // 143: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	170, // 144: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	111, // 145: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	120, // 146: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	164, // 147: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	112, // 148: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	160, // 149: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	115, // 150: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	116, // 151: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 152: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	117, // 153: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	118, // 154: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	171, // 155: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	114, // 156: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	113, // 157: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
+	14,  // 158: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
+	14,  // 159: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
+	160, // 160: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
+	172, // 161: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	173, // 162: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	160, // 163: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	26,  // 164: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
+	160, // 165: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	160, // 166: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	119, // 167: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	121, // 168: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	123, // 169: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	124, // 170: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 171: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	15,  // 172: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	127, // 173: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	125, // 174: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	128, // 175: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 176: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	15,  // 177: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	160, // 178: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	160, // 179: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	129, // 180: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	129, // 181: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	134, // 182: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	160, // 183: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	160, // 184: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	139, // 185: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
+	8,   // 186: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
+	146, // 187: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	142, // 188: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 189: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	143, // 190: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	159, // 191: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	160, // 192: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	145, // 193: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	144, // 194: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	160, // 195: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	160, // 196: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 197: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	160, // 198: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	149, // 199: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	119, // 200: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	160, // 201: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	148, // 202: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	147, // 203: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
+	160, // 204: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
+	160, // 205: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	160, // 206: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	10,  // 207: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	154, // 208: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	33,  // 209: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	75,  // 210: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	160, // 211: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	33,  // 212: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	37,  // 213: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	39,  // 214: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	41,  // 215: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	43,  // 216: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	45,  // 217: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	47,  // 218: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	49,  // 219: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	51,  // 220: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	53,  // 221: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	55,  // 222: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	57,  // 223: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	59,  // 224: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	61,  // 225: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	63,  // 226: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
+	65,  // 227: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	67,  // 228: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	69,  // 229: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	77,  // 230: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	80,  // 231: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	85,  // 232: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	87,  // 233: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	104, // 234: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	106, // 235: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	109, // 236: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	122, // 237: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	130, // 238: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	132, // 239: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	135, // 240: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	137, // 241: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
+	140, // 242: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	152, // 243: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	150, // 244: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	36,  // 245: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	38,  // 246: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	40,  // 247: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	42,  // 248: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	44,  // 249: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	46,  // 250: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	48,  // 251: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	50,  // 252: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	52,  // 253: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	54,  // 254: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	56,  // 255: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	58,  // 256: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	60,  // 257: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	62,  // 258: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	64,  // 259: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
+	66,  // 260: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	68,  // 261: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	70,  // 262: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	79,  // 263: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	81,  // 264: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	86,  // 265: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	96,  // 266: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	105, // 267: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	107, // 268: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	110, // 269: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	126, // 270: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	131, // 271: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	133, // 272: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	136, // 273: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	138, // 274: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
+	141, // 275: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	153, // 276: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	151, // 277: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	245, // [245:278] is the sub-list for method output_type
+	212, // [212:245] is the sub-list for method input_type
+	212, // [212:212] is the sub-list for extension type_name
+	212, // [212:212] is the sub-list for extension extendee
+	0,   // [0:212] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }
@@ -13389,16 +13576,16 @@ func file_peerster_v1alpha_network_proto_init() {
 		return
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[0].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[6].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[7].OneofWrappers = []any{
 		(*DelayFault_Constant)(nil),
 		(*DelayFault_Uniform)(nil),
 		(*DelayFault_Normal)(nil),
 		(*DelayFault_Exponential)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[10].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[11].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[13].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[14].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[12].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[14].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[15].OneofWrappers = []any{
 		(*Fault_Loss)(nil),
 		(*Fault_BurstLoss)(nil),
 		(*Fault_Delay)(nil),
@@ -13409,13 +13596,13 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*Fault_Slow)(nil),
 		(*Fault_Mtu)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[21].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[22].OneofWrappers = []any{
 		(*CreateNetworkRequest_Topology)(nil),
 		(*CreateNetworkRequest_Edges)(nil),
 		(*CreateNetworkRequest_Graphml)(nil),
 		(*CreateNetworkRequest_NetworkFile)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[63].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[64].OneofWrappers = []any{
 		(*TimelineEntry_Fault)(nil),
 		(*TimelineEntry_Heal)(nil),
 		(*TimelineEntry_Crash)(nil),
@@ -13428,30 +13615,31 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*TimelineEntry_Unlink)(nil),
 		(*TimelineEntry_Publish)(nil),
 		(*TimelineEntry_Settle)(nil),
+		(*TimelineEntry_Move)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[72].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
 		(*RunUntilRequest_Converged)(nil),
 		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[76].OneofWrappers = []any{
 		(*RunEventLoopRequest_Open)(nil),
 		(*RunEventLoopRequest_Start)(nil),
 		(*RunEventLoopRequest_Next)(nil),
 		(*RunEventLoopRequest_Call)(nil),
 		(*RunEventLoopRequest_Interrupt)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[79].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[81].OneofWrappers = []any{
 		(*HandlerOutput_Send)(nil),
 		(*HandlerOutput_Log)(nil),
 		(*HandlerOutput_Error)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[80].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{
 		(*BestEffortSend_Text)(nil),
 		(*BestEffortSend_Data)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[82].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[83].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[84].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[85].OneofWrappers = []any{
 		(*RunEventLoopResponse_Opened)(nil),
 		(*RunEventLoopResponse_Result)(nil),
 		(*RunEventLoopResponse_DeadlineReached)(nil),
@@ -13459,8 +13647,8 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*RunEventLoopResponse_Error)(nil),
 		(*RunEventLoopResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[86].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[89].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[88].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[91].OneofWrappers = []any{
 		(*LoopEvent_Started)(nil),
 		(*LoopEvent_Stopped)(nil),
 		(*LoopEvent_Resumed)(nil),
@@ -13470,14 +13658,14 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*LoopEvent_MemberChange)(nil),
 		(*LoopEvent_CaughtUp)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[97].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[99].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
 		(*WatchNetworkResponse_Batch)(nil),
 		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 		(*WatchNetworkResponse_Heartbeat)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[99].OneofWrappers = []any{
+	file_peerster_v1alpha_network_proto_msgTypes[101].OneofWrappers = []any{
 		(*NetworkEvent_Packet)(nil),
 		(*NetworkEvent_Accepted)(nil),
 		(*NetworkEvent_Change)(nil),
@@ -13487,18 +13675,18 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*NetworkEvent_Member)(nil),
 		(*NetworkEvent_Move)(nil),
 	}
-	file_peerster_v1alpha_network_proto_msgTypes[103].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[108].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[114].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[105].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[110].OneofWrappers = []any{}
 	file_peerster_v1alpha_network_proto_msgTypes[116].OneofWrappers = []any{}
-	file_peerster_v1alpha_network_proto_msgTypes[119].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[118].OneofWrappers = []any{}
+	file_peerster_v1alpha_network_proto_msgTypes[121].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerster_v1alpha_network_proto_rawDesc), len(file_peerster_v1alpha_network_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   147,
+			NumMessages:   149,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -13,9 +13,10 @@ export interface Time {
    * Waits until the condition is true or `timeoutMs` of network time has passed. Virtual time advances during the wait,
    * at its speed or as fast as possible. In real time, the condition is checked after every observer notification.
    *
+   * @param isPassive If true, the wait only observes virtual time, which must advance for another reason.
    * @returns Whether the condition became true.
    */
-  until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
+  until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal, isPassive?: boolean): Promise<boolean>;
   /**
    * Prevents waits from advancing virtual time until the returned function is called. An event loop holds the clock
    * while a handler waits, because other handlers run in the meantime. Undefined in real time.

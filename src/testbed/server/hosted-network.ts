@@ -13,6 +13,7 @@ import type {
   CreateNetworkRequest,
   GetFailureReportRequest,
   NetworkServiceDefinition,
+  Verdict,
 } from '../../gen/peerster/v1alpha/network.js';
 import { RumorTransits } from '../checker/rumor-transits.js';
 import { UnicastTracer } from '../checker/unicast-tracer.js';
@@ -95,6 +96,8 @@ export class HostedNetwork {
   mobility: MobilityPositions | undefined;
   /** The end of the run. Undefined unless the request asked for one. */
   end: RunEnd | undefined;
+  /** The result of a network file without `end`. Undefined unless the request asked for it and the run is complete. */
+  verdict: Verdict | undefined;
   readonly shrinking: ShrinkHooks = {};
   readonly nodeRoutes: NodeRoutes;
   readonly latestOrigins: LatestOrigins;
@@ -156,7 +159,9 @@ export class HostedNetwork {
     this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandLog(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
-    faults.onChange((fault, active) => this.eventLog.recordFault(engine.time.now, fault, active));
+    faults.onChange((fault, active) =>
+      this.eventLog.recordFault(engine.time.now, fault, active, this.faults.describe(fault)),
+    );
     this.trace = new Trace(engine, faults, network, network.scenario.storage !== undefined);
     this.randomFaults = new RandomFaultInjector(this);
     this.radio = request?.radioRange === undefined ? undefined : new Radio(this, request.radioRange);

@@ -134,10 +134,10 @@ export class NetworkEventLog {
     this.stopObserving = undefined;
   }
 
-  recordFault(at: number, active: LinkFault & { readonly id: string }, isActive: boolean): void {
+  recordFault(at: number, active: LinkFault & { readonly id: string }, isActive: boolean, description: string): void {
     const payload = () => {
-      const fault = toFaultMessage(active.id, active);
-      const value = { id: fault.id, active: isActive, description: fault.description, fault };
+      const fault = { ...toFaultMessage(active.id, active), description };
+      const value = { id: fault.id, active: isActive, description, fault };
       return { $case: 'fault', value } as const;
     };
     this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT, at, payload });

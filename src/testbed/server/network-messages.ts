@@ -56,6 +56,7 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     topology: hosted.topology,
     endTime: hosted.end && toDuration(hosted.end.at),
     recording: hosted.request?.recording,
+    verdict: hosted.verdict,
   };
 }
 

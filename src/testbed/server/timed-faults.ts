@@ -1,7 +1,8 @@
 import { apiError } from '../../api/api-error.js';
 import type { Engine } from '../engines/engine.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
-import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
+import { checkFault, describeLinkFault, type LinkFault } from '../scenario/faults/fault.js';
+import { groupNumbers } from '../scenario/faults/link-selector.js';
 
 /** A fault and its duration in milliseconds. Without a duration, the fault is active until it is healed. */
 export interface TimedFault {
@@ -12,6 +13,7 @@ export interface TimedFault {
 /** The faults that are added and healed while a network runs. Base faults from the link settings are excluded. */
 export class TimedFaults {
   /** Expiration time, in milliseconds of network time, and cancel function for each fault that has a duration. */
+  private readonly descriptions = new WeakMap<ActiveFault, string>();
   private readonly expiries = new Map<string, { readonly at: number; readonly cancel: () => void }>();
 
   constructor(
@@ -38,6 +40,25 @@ export class TimedFaults {
   remainingMs(id: string): number | undefined {
     const expiry = this.expiries.get(id);
     return expiry && Math.max(0, expiry.at - this.engine.time.now);
+  }
+
+  /**
+   * Describes a fault as it was at the first call, which the event log makes when the fault starts. A partition often has
+   * a last group `*` for nodes that are added later. The description leaves that group out if it has no nodes.
+   */
+  describe(active: ActiveFault): string {
+    const description = this.descriptions.get(active) ?? describeLinkFault(this.withoutEmptyRemainder(active));
+    this.descriptions.set(active, description);
+    return description;
+  }
+
+  private withoutEmptyRemainder({ on, fault }: LinkFault): LinkFault {
+    if (on.links === 'all' || on.groups.length < 3 || on.groups.at(-1)?.join() !== '*') return { on, fault };
+    const { engine } = this;
+    const groups = on.groups.slice(0, -1);
+    const groupOf = groupNumbers(groups);
+    const isEmpty = engine.names.every((name, node) => groupOf(name) > 0 || engine.state(node) === 'removed');
+    return { on: isEmpty ? { ...on, groups } : on, fault };
   }
 
   /** Adds either all faults or none, and returns their IDs. Throws the errors of `ActiveFaults.add`. */

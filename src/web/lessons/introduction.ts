@@ -60,10 +60,11 @@ warmUp: 0
 /** Returns a caption that explains how to continue if the step cannot end because the network is split. */
 function unlessSplit(caption: (model: NetworkModel) => string): (runner: LessonRunner) => string {
   return ({ model }) => {
-    const components = findComponents(buildAdjacency(model.nodes, model.changes));
+    const adjacency = buildAdjacency(model.nodes, model.changes);
+    const components = findComponents(adjacency);
     if (components.length === 1) return caption(model);
     const remedy = hasCutLink(model) ? 'Click a dashed link to heal it.' : 'Reconnect the nodes or restart the lesson.';
-    return `${components.length === 0 ? 'No nodes are up.' : describeComponents(model.nodes, components)} ${remedy}`;
+    return `${components.length === 0 ? 'No nodes are up.' : describeComponents(model.nodes, components, adjacency)} ${remedy}`;
   };
 }
 

@@ -4,7 +4,14 @@
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { formatCount } from '../../text/format.js';
 import { asSentence, listNames, shortenName } from '../ui/text.js';
-import { type Adjacency, buildAdjacency, dropsAllPackets, findComponents, measureHops } from './connectivity.js';
+import {
+  type Adjacency,
+  buildAdjacency,
+  dropsAllPackets,
+  findComponents,
+  measureHops,
+  reverse,
+} from './connectivity.js';
 import { affects, type NodeLifecycleState, type NodeTable, type TopologySnapshot } from './model/changes.js';
 
 /** Maximum number of intermediate nodes to list before the description of a path is abbreviated. */
@@ -30,14 +37,21 @@ export function describeTopology(nodes: NodeTable, topology: TopologySnapshot): 
     sentences.push(`${formatCount(active.length - 1, 'other fault')} ${active.length === 2 ? 'is' : 'are'} active.`);
   if (down.length > 0) sentences.push(`${listNodes(nodes, down)} crashed.`);
   if (paused.length > 0) sentences.push(`${listNodes(nodes, paused)} ${paused.length === 1 ? 'is' : 'are'} paused.`);
-  if (components.length > (partition === undefined ? 1 : 2)) sentences.push(describeComponents(nodes, components));
+  if (components.length > (partition === undefined ? 1 : 2))
+    sentences.push(describeComponents(nodes, components, adjacency));
   return sentences;
 }
 
-/** Describes a network that has at least two connected components. */
-export function describeComponents(nodes: NodeTable, components: readonly (readonly number[])[]): string {
-  if (components.length > 2) return `The network is split into ${components.length} groups.`;
-  const [smaller = []] = components
+/** Describes a network that has at least two components. Of two components, it names one that cannot reach the other. */
+export function describeComponents(
+  nodes: NodeTable,
+  components: readonly (readonly number[])[],
+  adjacency: Adjacency,
+): string {
+  const closed = components.filter((component) => measureHops(adjacency, component).size === component.length);
+  const oneWay = closed.length < components.length ? ', some of which are connected in only one direction' : '';
+  if (components.length > 2) return `The network is split into ${components.length} groups${oneWay}.`;
+  const [smaller = []] = closed
     .map((component) => nodes.sortByName(component))
     .sort((a, b) => a.length - b.length || nodes.compareNames(b[0] as number, a[0] as number));
   return `There is no path from ${listNodes(nodes, smaller)} to the other nodes.`;
@@ -71,7 +85,7 @@ function describeCut(nodes: NodeTable, fault: Fault, adjacency: Adjacency): stri
   );
   if (!dropsAllPackets(fault) || oneWay === true || a === undefined || b === undefined) return undefined;
   const summary = `${listNames(nodes.namesOf([a, b]).map(shortenName))} cannot reach each other directly.`;
-  const hops = measureHops(adjacency, [b]);
+  const hops = measureHops(reverse(adjacency), [b]);
   const path: number[] = [];
   for (let node = a, left = (hops.get(a) ?? 0) - 1; left > 0; left--) {
     node = nodes.sortByName(adjacency.get(node)?.filter((next) => hops.get(next) === left) ?? [])[0] as number;

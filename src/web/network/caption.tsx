@@ -1,8 +1,15 @@
 // The text above the graph: the state of the network at the displayed time, and the result of a run that has ended.
 
 import { Flag, History, Hourglass, Info, MousePointerClick, Pause, X, Zap } from 'lucide-preact';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { type GetReportResponse, type Network, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { fromDuration } from '../../../clients/typescript/src/durations.js';
+import {
+  type GetReportResponse,
+  type Network,
+  Outcome,
+  type RunResult,
+} from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { formatCount } from '../../text/format.js';
 import { Badge, Callout } from '../ui/components.js';
 import { CommandError, IconButton } from '../ui/controls.js';
@@ -110,20 +117,46 @@ export function Verdict({ session }: SessionProps) {
     const incomplete = model.rumors.newest.find((rumor) => model.isMissing(rumor));
     if (incomplete !== undefined) session.explain(incomplete.key);
   }, [session, model, isAtEnd]);
-  const { outcome, reasons: [reason, ...others] = [] } = response.value?.result ?? {};
-  const end = describeEnd(model.info.value as Network, model.playback.limit, response.value?.digest);
+  const info = model.info.value as Network;
+  const end = describeEnd(info, model.playback.limit, response.value?.digest);
+  return (
+    <ResultCallout result={response.value?.result} end={end} isReplay={info.recording !== undefined}>
+      <CommandError of={{ error }} />
+    </ResultCallout>
+  );
+}
+
+/** Displays the outcome of a network file that has no end, once the displayed time has reached the server's verdict. */
+export function InterimVerdict({ session: { model } }: SessionProps) {
+  const verdict = model.info.value?.verdict;
+  const at = fromDuration(verdict?.time);
+  if (verdict === undefined || (!model.isLive && model.now < at)) return null;
+  const end = `The run was complete at ${formatTime(at)}, and the network keeps running.`;
+  return <ResultCallout result={verdict.result} end={end} isReplay={false} />;
+}
+
+interface ResultCalloutProps {
+  readonly result: RunResult | undefined;
+  /** A sentence about the time to which the result applies. */
+  readonly end: string;
+  readonly isReplay: boolean;
+  readonly children?: ComponentChildren;
+}
+
+function ResultCallout({ result, end, isReplay, children }: ResultCalloutProps) {
+  const { outcome, reasons: [reason, ...others] = [] } = result ?? {};
   if (reason === undefined)
     return (
       <Callout role="status">
         {end} {outcome === Outcome.PASS && 'No assertion failed.'}
-        <CommandError of={{ error }} />
+        {children}
       </Callout>
     );
   const isFailure = outcome === Outcome.FAIL;
   return (
     <Callout tone={isFailure ? 'bad' : 'warn'} role="alert" title={isFailure ? 'FAIL:' : 'INVALID:'}>
       {/* The reasons of failed assertions have the form "expected: measured". A replay can fail in no other way. */}
-      {isFailure && model.info.value?.recording ? reason.replace(/^(.+?): (.+)/, '$2 (expected: $1)') : reason}.
+      {isFailure && isReplay ? reason.replace(/^(.+?): (.+)/, '$2 (expected: $1)') : reason}.
       {others.length > 0 && ' The Report panel lists the other failures.'} {end}
     </Callout>
   );

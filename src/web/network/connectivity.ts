@@ -2,37 +2,46 @@
 // that no fault cuts.
 
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { labelComponents } from '../../testbed/scenario/topology/components.js';
-import { faultyLinks, type NodeTable, parseLinkKey, type TopologySnapshot } from './model/changes.js';
+import { affects, faultyLinks, type NodeTable, parseLinkKey, type TopologySnapshot } from './model/changes.js';
 
-/** Maps each running node, in ascending order, to its running neighbors, excluding links that are cut. */
+/** Maps each running node, in ascending order, to the running neighbors that its packets can reach. */
 export type Adjacency = ReadonlyMap<number, readonly number[]>;
 
 export function buildAdjacency(nodes: NodeTable, topology: TopologySnapshot): Adjacency {
-  const cut = findCutLinks(nodes, topology);
+  const cuts = [...topology.faults.values()].filter(dropsAllPackets);
   const adjacency = new Map<number, number[]>();
   topology.states.forEach((state, node) => state === 'up' && adjacency.set(node, []));
+  const connect = (from: number, to: number): void => {
+    if (adjacency.has(to) && !cuts.some((cut) => affects(cut, nodes.nameOf(from), nodes.nameOf(to))))
+      adjacency.get(from)?.push(to);
+  };
   for (const link of topology.links) {
     const [a, b] = parseLinkKey(link);
-    const [ofA, ofB] = [adjacency.get(a), adjacency.get(b)];
-    if (ofA === undefined || ofB === undefined || cut.has(link)) continue;
-    ofA.push(b);
-    ofB.push(a);
+    connect(a, b);
+    connect(b, a);
   }
   return adjacency;
 }
 
-/** Returns the connected components of the graph. */
+/** Maps each node to the neighbors whose packets can reach it. */
+export function reverse(adjacency: Adjacency): Adjacency {
+  const senders = new Map([...adjacency.keys()].map((node) => [node, [] as number[]]));
+  for (const [from, receivers] of adjacency) for (const to of receivers) senders.get(to)?.push(from);
+  return senders;
+}
+
+/** Returns the strongly connected components: the groups in which there is a path from every node to every other. */
 export function findComponents(adjacency: Adjacency): readonly (readonly number[])[] {
-  const nodes = [...adjacency.keys()];
-  const labels = labelComponents(
-    (nodes.at(-1) ?? -1) + 1,
-    (node, visit) => adjacency.get(node)?.forEach((neighbor) => visit(neighbor)),
-    (node) => adjacency.has(node),
-  );
-  const components = new Map<number | undefined, number[]>(nodes.map((node) => [labels[node], []]));
-  for (const node of nodes) components.get(labels[node])?.push(node);
-  return [...components.values()];
+  const senders = reverse(adjacency);
+  const remaining = new Set(adjacency.keys());
+  const components: number[][] = [];
+  for (const node of remaining) {
+    const reaching = measureHops(senders, [node]);
+    const component = [...measureHops(adjacency, [node]).keys()].filter((other) => reaching.has(other));
+    for (const member of component) remaining.delete(member);
+    components.push(component);
+  }
+  return components;
 }
 
 /** Maps each node that is reachable from one of the sources to its distance from the nearest source, in hops. */

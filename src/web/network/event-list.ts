@@ -47,12 +47,13 @@ function* listPublicationsAndChanges({ changes: { changes }, rumors }: EventSour
 
 /** Returns the times of the nearest events before and after `time`, defaulting to 0 and Infinity. */
 export function adjacentEventTimes(past: EventSources, time: number): { before: number; after: number } {
-  const times = [...listEvents(past)].map(endTimeOf);
+  const times = [...listEvents(past)].map(endTimeOf).sort((a, b) => b - a);
   return { before: times.find((at) => at < time) ?? 0, after: times.findLast((at) => at > time) ?? Infinity };
 }
 
 /** Returns the time of the last change in an entry, at which the graph shows the effect of the whole entry. */
 export function endTimeOf(entry: EventListEntry): number {
+  if (entry.kind === 'member') return entry.report.lastAt;
   return (entry.kind === 'change' ? (entry.changes.at(-1) as TopologyChange) : entry).at;
 }
 

@@ -3,7 +3,7 @@
 import { asSentence } from '../ui/text.js';
 import { listNodes } from './caption-text.js';
 import { buildAdjacency, findCutLinks, findCuts, measureHops } from './connectivity.js';
-import { faultyLinks, parseLinkKey } from './model/changes.js';
+import { affects, faultyLinks, parseLinkKey } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 import type { TrackedRumor } from './model/rumors.js';
 
@@ -38,7 +38,12 @@ export function diagnoseRumor(
   );
   const sentences: string[] = [];
   if (cutOff.length > 0) {
-    const causes = new Set(blocking.flatMap((link) => findCuts(nodes, topology, link)).map((cut) => cut.description));
+    const outwardCuts = blocking.flatMap((link) => {
+      const [a, b] = parseLinkKey(link);
+      const [from, to] = nodes.namesOf(reachable.has(a) ? [a, b] : [b, a]) as [string, string];
+      return findCuts(nodes, topology, link).filter((cut) => affects(cut, from, to));
+    });
+    const causes = new Set(outwardCuts.map((cut) => cut.description));
     const stopped = leaving(topology.links, (node) => reachable.has(node))
       .flatMap(parseLinkKey)
       .filter((node) => topology.states[node] !== 'up');

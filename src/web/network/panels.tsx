@@ -295,9 +295,10 @@ function EventPanel({ session: { model } }: { readonly session: NetworkSession }
   const length = useSignal(EVENT_PAGE_SIZE);
   const { now, playback } = model;
   const found = take(listEvents(model), length.value + 1, ({ at }) => at <= playback.limit);
+  const gaps = describeGaps(model);
   return (
     <Card title="Events" icon={History}>
-      {found.length === 0 && <p class="quiet">No events yet.</p>}
+      {found.length === 0 && gaps === '' && <p class="quiet">No events yet.</p>}
       <ol class="events rows">
         {found.slice(0, length.value).map((entry) => (
           <li key={keyOfEvent(entry)} class={entry.at > now && !model.isLive ? 'later' : undefined}>
@@ -309,8 +310,16 @@ function EventPanel({ session: { model } }: { readonly session: NetworkSession }
         ))}
       </ol>
       <MoreButton length={length} total={found.length} step={EVENT_PAGE_SIZE} />
+      {gaps !== '' && <p class="quiet">{gaps}</p>}
     </Card>
   );
+}
+
+/** Describes the events that the server discarded before the page could read them. Empty if there are none. */
+function describeGaps({ knownSince, members: { gapAt } }: NetworkSession['model']): string {
+  const start = knownSince > 0 ? `The events before ${formatTime(knownSince)} are no longer available. ` : '';
+  const gap = gapAt >= 0 ? `Some events after ${formatTime(gapAt)} were dropped before the page could read them.` : '';
+  return start + gap;
 }
 
 function take<T>(items: Iterable<T>, limit: number, isWanted: (item: T) => boolean): T[] {

@@ -21,7 +21,7 @@ export function SendForm({ session }: { readonly session: NetworkSession }) {
   const node = states[selected] === 'up' ? selected : states.indexOf('up');
   const name = node < 0 ? undefined : model.nodes.nameOf(node);
   const submit = (): Promise<void> => {
-    outbox.submit(name as string, draft.value);
+    if (draft.value.trim() !== '') outbox.submit(name as string, draft.value);
     draft.value = '';
     return Promise.resolve();
   };

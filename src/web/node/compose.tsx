@@ -27,7 +27,7 @@ export function MessageForm({ session: { inbox, outbox }, conversation, hasTopic
   const submit = (event: Event): void => {
     event.preventDefault();
     const text = draft.value;
-    if (text === '' || utf8Length(text) > LIMITS.messageBytes) return;
+    if (text.trim() === '' || utf8Length(text) > LIMITS.messageBytes) return;
     const topic = hasTopics ? inbox.draftTopic.value.trim() : '';
     draft.value = '';
     outbox.submit({ text, topic, destination: partner ?? '' });
@@ -53,7 +53,7 @@ export function MessageForm({ session: { inbox, outbox }, conversation, hasTopic
           onInput={({ currentTarget }) => (inbox.draftTopic.value = currentTarget.value)}
         />
       )}
-      <button disabled={draft.value === '' || left < 0}>
+      <button disabled={draft.value.trim() === '' || left < 0}>
         <SendHorizontal /> Send
       </button>
       {left < COUNTER_THRESHOLD_BYTES && <ByteCounter left={left} />}

@@ -152,6 +152,7 @@ test('WatchNetwork keeps the events in order if the network continues while the 
         0,
         { id: String(eventLog.end + 1), on: { links: 'all' }, fault: { kind: 'linkFailure' } },
         true,
+        'link failure on all links',
       );
   };
   const watch = stepReader(connection.networks.watchNetwork({}));

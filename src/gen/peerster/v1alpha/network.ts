@@ -906,7 +906,24 @@ export interface Network {
    * The range of the network file's `mobility`. Unset unless that key gives the nodes positions. The nodes follow the
    * file, so MoveNode is not available.
    */
-  mobilityRange?: number | undefined;
+  mobilityRange?:
+    | number
+    | undefined;
+  /**
+   * The verdict on a network file that has assertions but no `end`. Set only by `CreateNetworkRequest.stop_at_end`, and
+   * unset until the run is complete.
+   */
+  verdict: Verdict | undefined;
+}
+
+/** The result of a run at the time when `peerster network run` would end it. */
+export interface Verdict {
+  /** The network time at which the nodes had converged after the last scheduled action, or the file's `timeout` expired. */
+  time:
+    | Duration
+    | undefined;
+  /** The outcome at that time, and the reasons for it. */
+  result: RunResult | undefined;
 }
 
 /** A node in a network. */
@@ -1512,7 +1529,7 @@ export interface CreateNetworkRequest {
   /**
    * Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
    * pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
-   * the report of that moment.
+   * the report of that moment. A file without `end` keeps running, and gets a `Network.verdict` instead.
    */
   stopAtEnd: boolean;
   /**
@@ -3353,6 +3370,7 @@ function createBaseNetwork(): Network {
     endTime: undefined,
     recording: undefined,
     mobilityRange: undefined,
+    verdict: undefined,
   };
 }
 
@@ -3432,6 +3450,9 @@ export const Network: MessageFns<Network> = {
     }
     if (message.mobilityRange !== undefined) {
       writer.uint32(185).double(message.mobilityRange);
+    }
+    if (message.verdict !== undefined) {
+      Verdict.encode(message.verdict, writer.uint32(194).fork()).join();
     }
     return writer;
   },
@@ -3633,6 +3654,14 @@ export const Network: MessageFns<Network> = {
             message.mobilityRange = reader.double();
             continue;
           }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.verdict = Verdict.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3708,6 +3737,7 @@ export const Network: MessageFns<Network> = {
         : isSet(object.mobility_range)
         ? globalThis.Number(object.mobility_range)
         : undefined,
+      verdict: isSet(object.verdict) ? Verdict.fromJSON(object.verdict) : undefined,
     };
   },
 
@@ -3782,6 +3812,9 @@ export const Network: MessageFns<Network> = {
     if (message.mobilityRange !== undefined) {
       obj.mobilityRange = floatToJson(message.mobilityRange);
     }
+    if (message.verdict !== undefined) {
+      obj.verdict = Verdict.toJSON(message.verdict);
+    }
     return obj;
   },
 
@@ -3819,6 +3852,96 @@ export const Network: MessageFns<Network> = {
       ? Recording.fromPartial(object.recording)
       : undefined;
     message.mobilityRange = object.mobilityRange ?? undefined;
+    message.verdict = (object.verdict !== undefined && object.verdict !== null)
+      ? Verdict.fromPartial(object.verdict)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseVerdict(): Verdict {
+  return { time: undefined, result: undefined };
+}
+
+export const Verdict: MessageFns<Verdict> = {
+  encode(message: Verdict, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.time !== undefined) {
+      Duration.encode(message.time, writer.uint32(10).fork()).join();
+    }
+    if (message.result !== undefined) {
+      RunResult.encode(message.result, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Verdict {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVerdict();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.time = Duration.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.result = RunResult.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  fromJSON(object: any): Verdict {
+    return {
+      time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
+      result: isSet(object.result) ? RunResult.fromJSON(object.result) : undefined,
+    };
+  },
+
+  toJSON(message: Verdict): unknown {
+    const obj: any = {};
+    if (message.time !== undefined) {
+      obj.time = Duration.toJSON(message.time);
+    }
+    if (message.result !== undefined) {
+      obj.result = RunResult.toJSON(message.result);
+    }
+    return obj;
+  },
+
+  create(base?: DeepPartial<Verdict>): Verdict {
+    return Verdict.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Verdict>): Verdict {
+    const message = createBaseVerdict();
+    message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
+    message.result = (object.result !== undefined && object.result !== null)
+      ? RunResult.fromPartial(object.result)
+      : undefined;
     return message;
   },
 };

@@ -126,9 +126,9 @@ export class VirtualTime implements Time {
     this.scheduleSlice();
   }
 
-  until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
+  until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal, isPassive = false): Promise<boolean> {
     if (this.end !== undefined) return Promise.reject(this.end.reason);
-    const holds = this.conditions.add(condition, roundToMicroseconds(this.now + timeoutMs), signal);
+    const holds = this.conditions.add(condition, roundToMicroseconds(this.now + timeoutMs), signal, isPassive);
     this.scheduleSlice();
     return holds;
   }
@@ -210,7 +210,7 @@ export class VirtualTime implements Time {
 
   private get shouldAdvance(): boolean {
     const { wait, hold, drive } = this.claims;
-    const isAwaited = (this.conditions.size > 0 || wait > 0) && (hold === 0 || drive > 0);
+    const isAwaited = (this.conditions.isAnyActive || wait > 0) && (hold === 0 || drive > 0);
     return this.end === undefined && (isAwaited || this.hasDeferredActions || this.pace !== undefined);
   }
 
@@ -344,6 +344,7 @@ interface PendingCondition {
   readonly condition: () => boolean;
   /** Virtual time at which the wait times out, in milliseconds. */
   readonly deadline: number;
+  readonly isPassive: boolean;
   readonly resolve: (holds: boolean) => void;
   readonly reject: (reason: Error) => void;
 }
@@ -352,8 +353,10 @@ interface PendingCondition {
 class PendingConditions {
   private readonly list = new Set<PendingCondition>();
 
-  get size(): number {
-    return this.list.size;
+  /** Whether any wait needs time to advance. */
+  get isAnyActive(): boolean {
+    for (const { isPassive } of this.list) if (!isPassive) return true;
+    return false;
   }
 
   /** Earliest deadline in virtual milliseconds, or Infinity if there is none. */
@@ -367,7 +370,12 @@ class PendingConditions {
    * Resolves with whether the condition becomes true by the deadline. Rejects if the condition throws or the signal
    * aborts.
    */
-  add(condition: () => boolean, deadline: number, signal: AbortSignal | undefined): Promise<boolean> {
+  add(
+    condition: () => boolean,
+    deadline: number,
+    signal: AbortSignal | undefined,
+    isPassive: boolean,
+  ): Promise<boolean> {
     return new Promise<boolean>((resolve, reject) => {
       const stop = (): void => {
         this.list.delete(wait);
@@ -380,6 +388,7 @@ class PendingConditions {
       const wait: PendingCondition = {
         condition,
         deadline,
+        isPassive,
         resolve: (holds) => end(() => resolve(holds)),
         reject: (reason) => end(() => reject(reason)),
       };

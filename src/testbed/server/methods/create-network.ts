@@ -59,6 +59,7 @@ import type { NetworkRegistry } from '../network-registry.js';
 import { checkRadioRange } from '../radio.js';
 import { RunEnd, readEndTime } from '../run-end.js';
 import type { ScenarioWithFiles } from '../uploaded-strategies.js';
+import { awaitVerdict } from '../verdict.js';
 import { addLinks, addNewNodes, readScenarioNode } from './commands.js';
 import { measureReport } from './queries.js';
 
@@ -172,14 +173,20 @@ async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal
   await addRequestedNodes(hosted, request as CreateNetworkRequest, policy);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  const { engine, nodes, timeline, warmUp, mobility } = network.scenario;
+  const { engine, nodes, timeline, warmUp, mobility, assertions } = network.scenario;
   hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
   const { time } = hosted.engine;
+  const start = time.now + warmUp;
   if (mobility !== undefined && network.paths.length > 0)
-    hosted.mobility = new MobilityPositions(hosted, network.paths, mobility, time.now + warmUp);
+    hosted.mobility = new MobilityPositions(hosted, network.paths, mobility, start);
   const endTime = readEndTime(request as CreateNetworkRequest, network.scenario, time.now);
   if (endTime !== undefined) hosted.end = new RunEnd(time, endTime, hosted.closing, () => measureReport(hosted));
   await runInTimeSlices(network.startScheduleIncrementally(warmUp), { signal, loop: hosted.memory.loop });
+  if (request?.stopAtEnd === true && endTime === undefined && assertions.length > 0)
+    awaitVerdict(network, start, hosted.closing).then(
+      (verdict) => (hosted.verdict = verdict),
+      () => {}, // The network has closed, or its clock has stopped with an error that every call reports.
+    );
 }
 
 /** Creates a network, or returns the existing one if `open_existing` is set. Throws the errors of `createNetwork`. */

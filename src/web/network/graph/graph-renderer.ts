@@ -217,7 +217,7 @@ export class GraphRenderer {
     const style = (key: string): LinkStyle =>
       highlights.has(key) ? 'marked' : cut.has(key) ? 'failed' : used.has(key) ? 'used' : 'plain';
     this.scene.setLinks(
-      [...new Set([...this.topology.links, ...highlights])].map((key) => {
+      [...this.topology.links].map((key) => {
         const [a, b] = parseLinkKey(key);
         return { a, b, style: style(key), pattern: cut.has(key) ? 'cut' : faulty.has(key) ? 'dotted' : 'solid' };
       }),

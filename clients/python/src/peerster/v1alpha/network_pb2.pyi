@@ -243,7 +243,9 @@ class _NetworkEventKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Netw
     NETWORK_EVENT_KIND_MEMBER: _NetworkEventKind.ValueType  # 7
     """A member changed in a node's member list."""
     NETWORK_EVENT_KIND_MOVE: _NetworkEventKind.ValueType  # 8
-    """MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them."""
+    """A node was placed or started a journey, through MoveNode or the network file's `mobility`. With `mobility`, the
+    event for a long journey is repeated. These events are sent only if `NetworkEventFilter.kinds` names them.
+    """
 
 class NetworkEventKind(_NetworkEventKind, metaclass=_NetworkEventKindEnumTypeWrapper):
     """The type of an event in a network."""
@@ -265,7 +267,9 @@ NETWORK_EVENT_KIND_TRACE: NetworkEventKind.ValueType  # 6
 NETWORK_EVENT_KIND_MEMBER: NetworkEventKind.ValueType  # 7
 """A member changed in a node's member list."""
 NETWORK_EVENT_KIND_MOVE: NetworkEventKind.ValueType  # 8
-"""MoveNode placed a node or started its journey. These events are sent only if `NetworkEventFilter.kinds` names them."""
+"""A node was placed or started a journey, through MoveNode or the network file's `mobility`. With `mobility`, the
+event for a long journey is repeated. These events are sent only if `NetworkEventFilter.kinds` names them.
+"""
 Global___NetworkEventKind: _TypeAlias = NetworkEventKind  # noqa: Y015
 
 class _ProgramInterface:
@@ -564,6 +568,8 @@ class Network(_message.Message):
     TOPOLOGY_FIELD_NUMBER: _builtins.int
     END_TIME_FIELD_NUMBER: _builtins.int
     RECORDING_FIELD_NUMBER: _builtins.int
+    MOBILITY_RANGE_FIELD_NUMBER: _builtins.int
+    VERDICT_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     """The name of the network, which is unique on its server."""
     engine: Global___NetworkEngine.ValueType
@@ -602,6 +608,10 @@ class Network(_message.Message):
     """The distance up to which placed nodes are linked. Unset if the network was created without `radio_range`."""
     topology: _builtins.str
     """The generator of the initial links, for example `ring` or `regular:4`. Empty if the links were not generated."""
+    mobility_range: _builtins.float
+    """The range of the network file's `mobility`. Unset unless that key gives the nodes positions. The nodes follow the
+    file, so MoveNode is not available.
+    """
     @_builtins.property
     def time(self) -> _duration_pb2.Duration:
         """The current network time, measured from the creation of the network."""
@@ -621,6 +631,12 @@ class Network(_message.Message):
     @_builtins.property
     def recording(self) -> Global___Recording:
         """The run that this network repeats. Unset if the network was created without `recording`."""
+
+    @_builtins.property
+    def verdict(self) -> Global___Verdict:
+        """The verdict on a network file that has assertions but no `end`. Set only by `CreateNetworkRequest.stop_at_end`, and
+        unset until the run is complete.
+        """
 
     def __init__(
         self,
@@ -647,16 +663,53 @@ class Network(_message.Message):
         topology: _builtins.str = ...,
         end_time: _duration_pb2.Duration | None = ...,
         recording: Global___Recording | None = ...,
+        mobility_range: _builtins.float | None = ...,
+        verdict: Global___Verdict | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "radio_range", b"radio_range", "recording", b"recording", "time", b"time"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range", "_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "mobility_range", b"mobility_range", "radio_range", b"radio_range", "recording", b"recording", "time", b"time", "verdict", b"verdict"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range", "_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "mobility_range", b"mobility_range", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count", "verdict", b"verdict"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__mobility_range: _TypeAlias = _typing.Literal["mobility_range"]  # noqa: Y015
+    _WhichOneofArgType__mobility_range: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range"]  # noqa: Y015
     _WhichOneofReturnType__radio_range: _TypeAlias = _typing.Literal["radio_range"]  # noqa: Y015
     _WhichOneofArgType__radio_range: _TypeAlias = _typing.Literal["_radio_range", b"_radio_range"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__mobility_range) -> _WhichOneofReturnType__mobility_range | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__radio_range) -> _WhichOneofReturnType__radio_range | None: ...
 
 Global___Network: _TypeAlias = Network  # noqa: Y015
+
+@_typing.final
+class Verdict(_message.Message):
+    """The result of a run at the time when `peerster network run` would end it."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TIME_FIELD_NUMBER: _builtins.int
+    RESULT_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def time(self) -> _duration_pb2.Duration:
+        """The network time at which the nodes had converged after the last scheduled action, or the file's `timeout` expired."""
+
+    @_builtins.property
+    def result(self) -> Global___RunResult:
+        """The outcome at that time, and the reasons for it."""
+
+    def __init__(
+        self,
+        *,
+        time: _duration_pb2.Duration | None = ...,
+        result: Global___RunResult | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["result", b"result", "time", b"time"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["result", b"result", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Verdict: _TypeAlias = Verdict  # noqa: Y015
 
 @_typing.final
 class NetworkNode(_message.Message):
@@ -687,7 +740,9 @@ class NetworkNode(_message.Message):
     """
     @_builtins.property
     def position(self) -> Global___Position:
-        """The current position of the node. Unset until MoveNode has placed the node, and after the node has been removed."""
+        """The current position of the node. Unset if the node has been removed, or if neither MoveNode nor the network
+        file's `mobility` has placed it.
+        """
 
     def __init__(
         self,
@@ -1729,7 +1784,7 @@ class CreateNetworkRequest(_message.Message):
     stop_at_end: _builtins.bool
     """Optional. If true, the run ends at the `end` of `network_file`, if the file has that key. An emulated clock then
     pauses, Advance stops there, and SetSpeed cannot start the clock again. On every engine, GetReport keeps returning
-    the report of that moment.
+    the report of that moment. A file without `end` keeps running, and gets a `Network.verdict` instead.
     """
     name_from_file: _builtins.bool
     """Optional. If true and `name` is empty, the network takes the `name` of `network_file`, if the file has that key."""
@@ -3062,6 +3117,7 @@ class TimelineEntry(_message.Message):
     UNLINK_FIELD_NUMBER: _builtins.int
     PUBLISH_FIELD_NUMBER: _builtins.int
     SETTLE_FIELD_NUMBER: _builtins.int
+    MOVE_FIELD_NUMBER: _builtins.int
     settle: _builtins.bool
     """Processes all events that are due at the current instant before the next entry runs. Replays use this action to
     preserve the order of commands that have the same timestamp. Requires `defer_validation`.
@@ -3114,6 +3170,12 @@ class TimelineEntry(_message.Message):
     def publish(self) -> Global___PublishAction:
         """Publishes a message from a node."""
 
+    @_builtins.property
+    def move(self) -> Global___MoveAction:
+        """Places or moves a node, as MoveNode does. Requires `defer_validation`, and an emulated network that has a
+        `radio_range`.
+        """
+
     def __init__(
         self,
         *,
@@ -3130,16 +3192,51 @@ class TimelineEntry(_message.Message):
         unlink: Global___NetworkLink | None = ...,
         publish: Global___PublishAction | None = ...,
         settle: _builtins.bool = ...,
+        move: Global___MoveAction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "move", b"move", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "move", b"move", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_action: _TypeAlias = _typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle"]  # noqa: Y015
+    _WhichOneofReturnType_action: _TypeAlias = _typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle", "move"]  # noqa: Y015
     _WhichOneofArgType_action: _TypeAlias = _typing.Literal["action", b"action"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_action) -> _WhichOneofReturnType_action | None: ...
 
 Global___TimelineEntry: _TypeAlias = TimelineEntry  # noqa: Y015
+
+@_typing.final
+class MoveAction(_message.Message):
+    """A recorded call of MoveNode."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: _builtins.int
+    X_FIELD_NUMBER: _builtins.int
+    Y_FIELD_NUMBER: _builtins.int
+    SPEED_FIELD_NUMBER: _builtins.int
+    node: _builtins.str
+    """Required. The name of the node."""
+    x: _builtins.float
+    """Optional. The first coordinate of the destination."""
+    y: _builtins.float
+    """Optional. The second coordinate of the destination."""
+    speed: _builtins.float
+    """Optional. The distance per second of network time. If 0, the node is placed at once."""
+    def __init__(
+        self,
+        *,
+        node: _builtins.str = ...,
+        x: _builtins.float = ...,
+        y: _builtins.float = ...,
+        speed: _builtins.float = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["node", b"node", "speed", b"speed", "x", b"x", "y", b"y"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MoveAction: _TypeAlias = MoveAction  # noqa: Y015
 
 @_typing.final
 class RunTimelineRequest(_message.Message):
@@ -4578,7 +4675,7 @@ class MoveEvent(_message.Message):
 
     @_builtins.property
     def end(self) -> Global___Position:
-        """The destination."""
+        """The destination. Unset if the node no longer has a position, for example after a vehicle has left a trace."""
 
     @_builtins.property
     def duration(self) -> _duration_pb2.Duration:
