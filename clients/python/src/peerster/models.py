@@ -579,7 +579,7 @@ class NodeStatus:
         ui_address: Address of the node's own gRPC API. Empty if the node has none.
         link_count: Number of links to other nodes.
         failure: Reason why the node is down, if its program exited by itself or could not restart. Empty otherwise.
-        position: Current position. None until ``Network.move`` has placed the node.
+        position: Current position. None unless ``Network.move`` or ``mobility`` has placed the node.
     """
 
     name: str
@@ -635,6 +635,19 @@ class Recording:
 
 
 @dataclass(frozen=True)
+class Verdict:
+    """The result of a run at the time when ``peerster network run`` would end it.
+
+    Attributes:
+        time: Network time of the verdict, in seconds.
+        result: The outcome at that time, and the reasons for it.
+    """
+
+    time: float
+    result: RunResult
+
+
+@dataclass(frozen=True)
 class NetworkInfo:
     """A snapshot of a network.
 
@@ -665,6 +678,9 @@ class NetworkInfo:
         topology: Generator of the initial links, for example "ring". Empty if the links were not generated.
         end_time: Network time at which the run ends, in seconds. None unless the web UI gave the run an end.
         recording: The run that the network repeats. None unless the network was opened from a replay link.
+        mobility_range: Range of the network file's ``mobility``. None unless that key gives the nodes positions.
+        verdict: Result of a network file without ``end``. None unless the web UI created the network and its run is
+            complete.
     """
 
     name: str
@@ -693,6 +709,8 @@ class NetworkInfo:
     topology: str = ""
     end_time: float | None = None
     recording: Recording | None = None
+    mobility_range: float | None = None
+    verdict: Verdict | None = None
 
 
 @dataclass(frozen=True)
@@ -782,12 +800,12 @@ class MoveEvent:
 
     Attributes:
         start: Position before the move. None if the node had not been placed.
-        end: The destination.
+        end: The destination. None if the node no longer has a position.
         duration: Travel time, in seconds. 0 if the node was placed at once.
     """
 
     start: Position | None
-    end: Position
+    end: Position | None
     duration: float
 
 
