@@ -151,7 +151,7 @@ test('the replay link of a failed run reproduces the run exactly in the browser 
   expect(status).toBe(1);
   const link = /^replay the failure in a browser: (file:\S+)$/m.exec(stderr)?.[1];
   await page.goto(link ?? '');
-  await page.getByText(/C is missing rumors 1 to 7 from A/).waitFor();
+  await page.getByText(/^C is missing rumors 1 to \d+ from B:/).waitFor();
   await page.getByText('the link from B to C is down').waitFor();
   expect(await page.getByRole('alert').textContent()).toMatch(
     /^FAIL: .*never reached C.*\(expected: no messages lost\)/,
