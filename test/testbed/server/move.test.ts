@@ -236,4 +236,26 @@ mobility: { range: 100, until: 8 s, move: { paths: [{ node: a, waypoints: [[0, 0
       break;
     }
   });
+
+  test('a vehicle has a position only while floating car data lists it', async () => {
+    const steps = ['', '<vehicle id="car" x="0" y="0"/>', '<vehicle id="car" x="10" y="0"/>', '', ''];
+    const trace = steps.map((vehicles, time) => `<timestep time="${time}">${vehicles}</timestep>\n`).join('');
+    const value = 'warmUp: 0\nend: 4 s\nmobility: { range: 100, move: { positions: fcd.xml } }';
+    const files = { 'fcd.xml': Buffer.from(`<fcd-export>\n${trace}</fcd-export>`) };
+    await using network = await Network.create(connectInProcess(), { shape: { $case: 'networkFile', value }, files });
+    const seen = [];
+    for (const ms of [500, 1_000, 2_000]) {
+      await network.advance(ms);
+      seen.push(...(await positionsOf(network)));
+    }
+    expect(seen).toEqual([undefined, { x: 5, y: 0 }, undefined]);
+
+    const request = { fromBeginning: true, filter: { kinds: [NetworkEventKind.NETWORK_EVENT_KIND_MOVE] } };
+    for await (const { event } of network.rpc.watchNetwork(request)) {
+      if (event?.$case !== 'batch') continue;
+      const ends = event.value.events.map(({ payload }) => payload?.$case === 'move' && payload.value.end?.x);
+      expect([ends[0], ends.includes(10), ends.at(-1)]).toEqual([undefined, true, undefined]);
+      break;
+    }
+  });
 });

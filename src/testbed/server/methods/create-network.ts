@@ -177,8 +177,8 @@ async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal
   hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
   const { time } = hosted.engine;
   const start = time.now + warmUp;
-  if (mobility !== undefined && network.paths.length > 0)
-    hosted.mobility = new MobilityPositions(hosted, network.paths, mobility, start);
+  if (mobility?.range !== undefined)
+    hosted.mobility = new MobilityPositions(hosted, network.paths, { ...mobility, range: mobility.range }, start);
   const endTime = readEndTime(request as CreateNetworkRequest, network.scenario, time.now);
   if (endTime !== undefined) hosted.end = new RunEnd(time, endTime, hosted.closing, () => measureReport(hosted));
   await runInTimeSlices(network.startScheduleIncrementally(warmUp), { signal, loop: hosted.memory.loop });
