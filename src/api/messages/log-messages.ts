@@ -4,6 +4,7 @@ import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { NO_ATTRIBUTES } from '../../core/protocol/content.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
+import { foldText } from '../../core/protocol/fold-text.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { plainTextRequiredError, validateAttribute } from '../../core/protocol/validation.js';
@@ -11,7 +12,6 @@ import type { LogEntryKind, SkippedRange } from '../../core/rumors/log-entry.js'
 import { type Gap, GapReason, type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import { type EntryFilter, NO_POSITION, type VisibleEntry } from '../../node/log-reader.js';
 import { splitOrigin } from '../../text/origin.js';
-import { foldText } from '../../text/text-search.js';
 import { enumToString, stringToEnum } from './enums.js';
 
 const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {

@@ -7,6 +7,7 @@
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { batch, computed, type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
+import { foldText } from '../../core/protocol/fold-text.js';
 import {
   type MessageFilter,
   MessageKind,
@@ -14,7 +15,6 @@ import {
   type NodeService,
   type WatchRumorsResponse,
 } from '../../gen/web/peerster/v1/node_pb.js';
-import { foldText } from '../../text/text-search.js';
 import { type ConnectionState, describeError, isPermanentError, noResponseError } from '../api/api.js';
 import { ChangeSignal, type ReleaseSlot, readStored, wait, writeStored } from '../ui/browser.js';
 
