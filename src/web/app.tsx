@@ -10,6 +10,7 @@ import { Header } from './header.js';
 import { INTRO_LESSON } from './lessons/introduction.js';
 import { LessonList } from './lessons/lesson-list.js';
 import { lessonNetworkName, openLesson, parseLessonName, randomSeed } from './lessons/lessons.js';
+import { isLockedByLesson } from './lessons/locks.js';
 import { NetworkList } from './network/network-list.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
@@ -72,7 +73,7 @@ function Content({
 }) {
   if (server.kind === 'node') return <NodeView api={api} name={undefined} />;
   if (network !== undefined && node !== undefined) {
-    const view = <NodeView api={api} name={{ network, node }} />;
+    const view = <NodeView api={api} name={{ network, node }} isLocked={() => isLockedByLesson(network)} />;
     return instance === undefined ? (
       view
     ) : (

@@ -54,6 +54,7 @@ test('a peer can be added, listed and removed, and RemovePeer is idempotent', as
     dialect: 0,
     name: '',
     reachability: 3,
+    stopped: false,
   };
   expect(await client.addPeer({ address: '127.0.0.1:5001' })).toEqual({ peer });
   expect(await client.listPeers({})).toEqual({ peers: [peer], nextPageToken: '' });

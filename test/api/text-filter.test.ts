@@ -13,7 +13,7 @@ import { FakeControl } from './fake-control.js';
 import { call, startWebServer } from './gateway/test-web-server.js';
 import { callError, collect, startTestServer, stepReader } from './test-server.js';
 
-// cspell:ignore strasse straße Hauptstraße HAUPTSTRAẞE ΟΔΟΣ οδοστρωτήρας привет
+// cspell:ignore izmir İzmir İZMİR strasse straße Hauptstraße HAUPTSTRAẞE ΟΔΟΣ οδοστρωτήρας привет
 test.each([
   ['LUNCH', 'Lunch at noon?', true],
   ['CAFÉ', 'un cafe\u0301', true],
@@ -23,6 +23,8 @@ test.each([
   ['straße', 'HAUPTSTRAẞE', true],
   ['ΟΔΟΣ', 'οδοστρωτήρας', true],
   ['привет', 'ПРИВЕТ, мир', true],
+  ['izmir', 'İzmir', true],
+  ['İZMİR', 'izmir', true],
   ['a.*b', 'a and b', false],
   ['(1+1)', 'so (1+1) = 2', true],
   [' at ', 'cats', false],

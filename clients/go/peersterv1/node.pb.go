@@ -281,8 +281,8 @@ const (
 	PeerReachability_PEER_REACHABILITY_REACHABLE PeerReachability = 1
 	// The peer has sent nothing for 10 seconds (or three times `ackTimeout`, if longer) after a rumor or the fifth attempt
 	// of a progress query, or has been silent for at least 30 seconds and 20 times its usual interval between Statuses.
-	// In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has ignored the
-	// node's polls. Any packet makes the peer reachable again.
+	// In the default mode, a peer is also unreachable once it has finished a graceful stop, and so is a discovered peer
+	// that has ignored the node's polls. The peer is reachable again when its packets resume.
 	PeerReachability_PEER_REACHABILITY_UNREACHABLE PeerReachability = 2
 	// There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
 	// and has sent too few Statuses to measure their interval.
@@ -1881,8 +1881,8 @@ type MessageFilter struct {
 	Topic string `protobuf:"bytes,4,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Optional. Matches only messages whose text contains this string, which can have up to 8,192 bytes. The comparison
 	// ignores letter case in every script, and how an accented letter is encoded: "CAFÉ" finds "café", but "cafe" does
-	// not. The string has no wildcards, and its spaces count. Binary messages never match. Gaps match, because the
-	// skipped rumors may have contained the string.
+	// not. "İ" equals "i". The string has no wildcards, and its spaces count. Binary messages never match. Gaps match,
+	// because the skipped rumors may have contained the string.
 	//
 	// The node has no index of texts, so it reads every message that meets the other criteria. Each ListMessages call
 	// reads a limited part of the log, and returns an empty page with a `next_page_token` if that part has no match.
@@ -1971,7 +1971,10 @@ type Peer struct {
 	// their names.
 	Name string `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
 	// Whether the peer responds, as far as the existing traffic shows.
-	Reachability  PeerReachability `protobuf:"varint,6,opt,name=reachability,proto3,enum=peerster.v1.PeerReachability" json:"reachability,omitempty"`
+	Reachability PeerReachability `protobuf:"varint,6,opt,name=reachability,proto3,enum=peerster.v1.PeerReachability" json:"reachability,omitempty"`
+	// True if the peer has announced the end of a graceful stop and has not returned. Such a peer is unreachable. A node
+	// in the course mode does not announce the end of its stop.
+	Stopped       bool `protobuf:"varint,7,opt,name=stopped,proto3" json:"stopped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2046,6 +2049,13 @@ func (x *Peer) GetReachability() PeerReachability {
 		return x.Reachability
 	}
 	return PeerReachability_PEER_REACHABILITY_UNSPECIFIED
+}
+
+func (x *Peer) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
 }
 
 // The first response of WatchRumors and WatchEvents, which confirms that the watch is established.
@@ -4790,7 +4800,8 @@ func (*ForceLeaveResponse) Descriptor() ([]byte, []int) {
 type SearchFilesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Up to 64 keywords to search for, with up to 8,192 bytes in total. A file matches if its name contains any keyword.
-	// Matching is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set,
+	// Matching ignores letter case, as `MessageFilter.text_contains` does, but is case-sensitive in the course mode.
+	// `*` matches any sequence of characters. Required unless `search_id` is set,
 	// in which case the keywords are ignored.
 	Keywords []string `protobuf:"bytes,1,rep,name=keywords,proto3" json:"keywords,omitempty"`
 	// Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
@@ -7473,7 +7484,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
 	"\fconversation\x18\x03 \x01(\tR\fconversation\x12\x14\n" +
 	"\x05topic\x18\x04 \x01(\tR\x05topic\x12#\n" +
-	"\rtext_contains\x18\x05 \x01(\tR\ftextContains\"\x8f\x02\n" +
+	"\rtext_contains\x18\x05 \x01(\tR\ftextContains\"\xa9\x02\n" +
 	"\x04Peer\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x1e\n" +
 	"\n" +
@@ -7482,7 +7493,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x0flast_heard_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\rlastHeardTime\x122\n" +
 	"\adialect\x18\x04 \x01(\x0e2\x18.peerster.v1.PeerDialectR\adialect\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12A\n" +
-	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\"\xc5\x01\n" +
+	"\freachability\x18\x06 \x01(\x0e2\x1d.peerster.v1.PeerReachabilityR\freachability\x12\x18\n" +
+	"\astopped\x18\a \x01(\bR\astopped\"\xc5\x01\n" +
 	"\n" +
 	"Subscribed\x12\x1b\n" +
 	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +

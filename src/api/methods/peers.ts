@@ -67,14 +67,15 @@ export const listRoutes: NodeHandler<'listRoutes', ReadonlyServiceContext> = ({ 
 };
 
 function toPeer(context: ReadonlyServiceContext, info: PeerInfo): Peer {
-  const { peer, configured, heardAt, dialect, capabilities, reachability } = info;
+  const { peer, configured, heardAt, dialect, capabilities, reachability, isStopped = false } = info;
   return {
     address: formatAddress(peer),
     configured,
     lastHeardTime: heardAt === undefined ? undefined : toTimestamp(context.wallTime(heardAt)),
     dialect: toDialect(dialect, capabilities),
     name: info.name ?? '',
-    reachability: stringToEnum(PeerReachability, reachability),
+    reachability: stringToEnum(PeerReachability, isStopped ? 'unreachable' : reachability),
+    stopped: isStopped,
   };
 }
 

@@ -98,7 +98,8 @@ async function download(node: Node, metahash: string, { as, from }: DownloadFlag
 
 function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources }: DownloadProgress): string {
   const responsive = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => escapeName(name));
-  const from = responsive.length === 0 ? '  (no sources are responding)' : `  from ${responsive.join(', ')}`;
+  const from =
+    responsive.length === 0 ? '  (the sources lack the file or are unreachable)' : `  from ${responsive.join(', ')}`;
   return chunkCount === 0n
     ? `waiting for the metafile${from}`
     : formatProgressBar(Number(storedChunkCount), Number(chunkCount), bytesPerSecond, from);

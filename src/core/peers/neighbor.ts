@@ -25,6 +25,8 @@ export const NeighborFlag = {
   wantsName: 16,
   /** The peer is the other end of a member link. */
   memberLink: 32,
+  /** The peer's last Status announced the end of its stop. */
+  stopped: 64,
 } as const;
 
 /**

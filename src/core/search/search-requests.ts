@@ -12,6 +12,7 @@ import { MAX_STATUS_PING_BYTES } from '../peers/amplification-limiter.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
+import { foldText } from '../protocol/fold-text.js';
 import { LIMITS, type LimitName } from '../protocol/limits.js';
 import {
   type FloodRequest,
@@ -93,7 +94,12 @@ export class SearchRequestHandler {
     const bytes = Math.min(MAX_SEARCH_REPLY_BYTES, this.parts.peers.sendBudgetFor(from) / 2);
     if (keywords.length > LIMITS.searchKeywords) this.parts.context.outbox.onLimit?.('searchKeywords');
     let sentCount = 0;
-    for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
+    for (const { results, trees } of collectResults(
+      this.files,
+      keywords.slice(0, LIMITS.searchKeywords),
+      bytes,
+      this.parts.mode.ignoresCase,
+    )) {
       const count = sentCount + results.length + trees.length;
       if (count > LIMITS.searchMatches) return { sentCount, dropReason: this.refuse('searchMatches') };
       const dropReason = this.router.send(searchReply(this.parts.context.name, origin, hopLimit, results, trees));
@@ -142,6 +148,7 @@ export function* collectResults(
   { localFiles }: SearchableFiles,
   keywords: readonly string[],
   bytes: number,
+  ignoresCase = false,
 ): Generator<ResultBatch> {
   let batch: ResultBatch | undefined;
   let bytesLeft = bytes;
@@ -149,7 +156,7 @@ export function* collectResults(
   const complete = new Map(files.filter((file) => file.isComplete).map((file) => [file.metahash, file]));
   for (const file of files) {
     const { name, metahash, fullMapLength, isTree } = file;
-    if (!matchesSearch(keywords, name, metahash)) continue;
+    if (!matchesSearch(keywords, name, metahash, ignoresCase)) continue;
     // Suppose that this node has the complete file "a" and a canceled download "b" of the same content. The searching
     // node keeps one chunk map per metahash and provider, so the partial map of "b" would replace the complete map.
     const { chunkMap } = file.isComplete ? file : (complete.get(metahash) ?? file);
@@ -177,23 +184,29 @@ export function* collectResults(
 const RESULT_OVERHEAD_BYTES = 56;
 
 /** Returns whether any keyword matches a file's name or equals its metahash (64 lowercase hex digits). */
-export function matchesSearch(keywords: readonly string[], name: string, metahash: string): boolean {
-  return matchesKeywords(name, keywords) || keywords.includes(metahash);
+export function matchesSearch(
+  keywords: readonly string[],
+  name: string,
+  metahash: string,
+  ignoresCase: boolean,
+): boolean {
+  return matchesKeywords(name, keywords, ignoresCase) || keywords.includes(metahash);
 }
 
 /**
- * Returns whether a file name contains any of the keywords. Matching is case-sensitive, `*` matches any sequence of
- * characters, and both sides are Unicode-normalized first.
+ * Returns whether a file name contains any of the keywords. `*` matches any sequence of characters, and both sides are
+ * Unicode-normalized first.
  */
-export function matchesKeywords(name: string, keywords: readonly string[]): boolean {
-  if (keywordCache.keywords !== keywords)
-    keywordCache = { keywords, normalized: keywords.map((keyword) => keyword.normalize()) };
-  const normalizedName = name.normalize();
+export function matchesKeywords(name: string, keywords: readonly string[], ignoresCase = false): boolean {
+  const normalize = (text: string): string => (ignoresCase ? foldText(text) : text.normalize());
+  if (keywordCache?.keywords !== keywords || keywordCache.ignoresCase !== ignoresCase)
+    keywordCache = { keywords, ignoresCase, normalized: keywords.map(normalize) };
+  const normalizedName = normalize(name);
   return keywordCache.normalized.some((keyword) => contains(normalizedName, keyword));
 }
 
 /** The most recently normalized keywords, cached because the same keywords are matched against every file name. */
-let keywordCache: Readonly<Record<'keywords' | 'normalized', readonly string[]>> = { keywords: [], normalized: [] };
+let keywordCache: { keywords: readonly string[]; ignoresCase: boolean; normalized: readonly string[] } | undefined;
 
 /**
  * Returns whether `name` contains the keyword, in which `*` matches any text. The substrings between wildcards are

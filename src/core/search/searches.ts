@@ -18,6 +18,7 @@
 // `Search` stores the matches of one search. matches.ts validates the results, and indexes them for downloads.
 
 import { type Flooding, NEARBY_HOPS, NEARBY_TIMEOUTS } from '../flooding.js';
+import type { Mode } from '../mode.js';
 import { MAX_RESPONSE_DELAY_MS } from '../peers/round-trip-time.js';
 import type { Context } from '../protocol/context.js';
 import { invalidRequest, limitError } from '../protocol/errors.js';
@@ -53,6 +54,7 @@ export class SearchManager implements Timer {
     private readonly splitter: BudgetSplitter,
     private readonly flooding: Flooding,
     private readonly matchIndex: MatchIndex,
+    private readonly mode: Pick<Mode, 'ignoresCase'>,
   ) {}
 
   /**
@@ -208,7 +210,9 @@ export class SearchManager implements Timer {
    * gets no matches.
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
-    const matching = this.searches.filter(({ keywords }) => matchesSearch(keywords, fileName, metahash));
+    const matching = this.searches.filter(({ keywords }) =>
+      matchesSearch(keywords, fileName, metahash, this.mode.ignoresCase),
+    );
     const running = matching.filter(({ isRunning }) => isRunning);
     if (running.length > 0) return running;
     // Canceled searches are excluded last. Otherwise, a late result of a canceled search for "a" would seem to match no

@@ -142,12 +142,12 @@ export class LessonRunner {
     return this.answeredStep.value === this.step;
   }
 
-  /** The feedback, if it describes the displayed network. */
+  /** The feedback, unless it lies ahead of the displayed time. Changes after the end of the lesson do not affect it. */
   get verdict(): Feedback | undefined {
     const { model } = this;
     const feedback = this.feedback.value;
     const isInFuture = !model.playback.isLive.value && model.now < (feedback?.since ?? 0);
-    return isInFuture || this.isDisturbed ? undefined : feedback;
+    return isInFuture || (this.isDisturbed && !this.isFinished) ? undefined : feedback;
   }
 
   /** Caption of the current step. */

@@ -35,10 +35,13 @@ export const trafficLesson: Lesson = {
       onAnswer: compareIntervals,
       conclude: ({ results }) => {
         const best = results.value.find(reachesAll)?.label;
-        return best === undefined ? undefined : [best, `“${best}” was enough to reach every node.`];
+        return best === undefined ? undefined : [best, `“${best}” was enough to reach every node in a separate run.`];
       },
     },
-    { caption: 'Comparisons make delivery reliable, but too many waste packets.' },
+    {
+      caption:
+        'Comparisons make delivery reliable, but too many waste packets. In the graph below, neighbors still never compare.',
+    },
   ],
 };
 

@@ -25,6 +25,7 @@ export function ConversationList({ session, status }: PanelProps) {
   const isNewName = session.canWrite && typed !== '' && typed !== inbox.ownName && !isKnownName;
   const select = (partner: string | undefined): void => {
     inbox.selectedPartner.value = partner;
+    inbox.search.value = '';
     filter.value = '';
   };
   return (

@@ -33,6 +33,7 @@ import {
   uniqueName,
 } from './files.js';
 import type { NodeSession } from './node-session.js';
+import { isRunning, type NodeStatus } from './status.js';
 
 /** Polling interval for the file list, in milliseconds. */
 const POLL_INTERVAL_MS = 1_000;
@@ -174,7 +175,7 @@ function FileTableRow({ session, row, onChanged }: FileRowProps) {
     <tr>
       <th scope="row">
         <FileName name={name} />
-        {!isComplete(row) && <DownloadProgress row={row} />}
+        {!isComplete(row) && <DownloadProgress row={row} status={session.status.value} />}
       </th>
       <td>{size > 0 ? formatBytes(size) : ''}</td>
       <td>
@@ -225,7 +226,7 @@ function FileActions({ session: { api, name: node, downloads, canWrite }, row, o
 }
 
 /** Displays the progress and the sources of an incomplete download. */
-function DownloadProgress({ row }: { readonly row: FileRow }) {
+function DownloadProgress({ row, status }: { readonly row: FileRow; readonly status: NodeStatus | undefined }) {
   const { download, name } = row;
   const state = download?.state.value;
   const progress = state?.kind === 'running' ? state.progress : undefined;
@@ -238,7 +239,7 @@ function DownloadProgress({ row }: { readonly row: FileRow }) {
         {count > 0 ? `${stored} of ${count} chunks` : 'waiting for the metafile'}
         {progress !== undefined && describeRate(progress, count - stored)}
       </p>
-      {progress !== undefined && <p class="quiet">{describeSources(progress)}</p>}
+      {progress !== undefined && <p class="quiet">{describeSources(progress, status)}</p>}
       {state?.kind === 'stopped' && !row.isDownloading && (
         <p class="failure" role="alert">
           {state.reason}
@@ -255,9 +256,14 @@ function describeRate({ bytesPerSecond: rate }: Progress, chunksLeft: number): s
   return `, ${formatBytes(rate)}/s${chunksLeft > 0 ? `, ${left} left` : ''}`;
 }
 
-function describeSources({ sources }: Progress): string {
+/** A node ignores requests for blocks that it lacks, so only its other packets show that it is running. */
+function describeSources({ sources }: Progress, status: NodeStatus | undefined): string {
   if (sources.length === 0) return 'looking for nodes that have the file';
-  return `from ${sources.map(({ name, unresponsive }) => (unresponsive ? `${name} (not responding)` : name)).join(', ')}`;
+  const explain = (name: string): string =>
+    status !== undefined && isRunning(name, status)
+      ? 'running, but seems to lack the file'
+      : 'lacks the file or is unreachable';
+  return `from ${sources.map(({ name, unresponsive }) => (unresponsive ? `${name} (${explain(name)})` : name)).join(', ')}`;
 }
 
 /** Search budget for the "Search more nodes" button, as a number of nodes. */

@@ -1,10 +1,11 @@
 // State for the Files panel: download and upload queues, file searches, and the rows of the file table. Downloads and
 // searches run on the node, so the UI can reattach to them after a lost connection.
 
-import type { Client } from '@connectrpc/connect';
+import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { LIMITS } from '../../core/protocol/limits.js';
 import {
+  type DownloadFileResponse,
   type DownloadProgress,
   type NodeFile,
   type NodeService,
@@ -49,7 +50,7 @@ interface DownloadEntry extends TrackedDownload {
   readonly state: Signal<DownloadState>;
 }
 
-type FileClient = Pick<Client<typeof NodeService>, 'downloadFile' | 'cancelDownload'>;
+type FileClient = Pick<Client<typeof NodeService>, 'downloadFile' | 'cancelDownload' | 'searchFiles'>;
 
 /**
  * The downloads that were started from this page. The node runs all downloads concurrently, but the UI streams the
@@ -95,7 +96,7 @@ export class Downloads {
   private async startInBackground(entry: DownloadEntry): Promise<void> {
     const call = new AbortController();
     try {
-      for await (const _started of this.client.downloadFile(toRequest(entry), { signal: call.signal })) break;
+      for await (const _started of this.request(entry, call.signal)) break;
     } catch (error) {
       if (!isConnectionError(error)) entry.state.value = { kind: 'stopped', reason: describeError(error) };
     } finally {
@@ -122,7 +123,7 @@ export class Downloads {
     entry.state.value = { kind: 'running', progress: undefined };
     while (!this.stop.aborted) {
       try {
-        for await (const { event } of this.client.downloadFile(toRequest(entry), { signal: this.stop })) {
+        for await (const { event } of this.request(entry, this.stop)) {
           if (event.case === 'progress') entry.state.value = { kind: 'running', progress: event.value };
           if (event.case === 'file') return this.dismiss(entry);
         }
@@ -133,10 +134,30 @@ export class Downloads {
       await wait(DOWNLOAD_RETRY_DELAY_MS);
     }
   }
-}
 
-function toRequest({ metahash, name, sources }: Download) {
-  return { metahash, name, sources: [...sources] };
+  /** Requests a download. If the node knows no source, for example after a restart, searches for one first. */
+  private async *request(
+    { metahash, name, sources }: Download,
+    signal: AbortSignal,
+  ): AsyncGenerator<DownloadFileResponse> {
+    const download = () => this.client.downloadFile({ metahash, name, sources: [...sources] }, { signal });
+    try {
+      return yield* download();
+    } catch (error) {
+      if (ConnectError.from(error).code !== Code.NotFound) throw error;
+    }
+    const hasEnded = new AbortController();
+    const search = this.client.searchFiles(
+      { keywords: [metahash] },
+      { signal: AbortSignal.any([signal, hasEnded.signal]) },
+    );
+    for await (const { event } of search) {
+      if (event.case !== 'found') continue;
+      hasEnded.abort(); // Frees the connection. The node continues the search, and adds the sources that it finds.
+      return yield* download();
+    }
+    throw new ConnectError('a search found no node that has this file', Code.NotFound);
+  }
 }
 
 type UploadState =

@@ -18,7 +18,7 @@ import { OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
 import { isPageVisible } from '../route.js';
 import { Badge, Callout, EmptyState } from '../ui/components.js';
-import { CommandError, SearchField, useCommand } from '../ui/controls.js';
+import { CommandButton, CommandError, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
 import type { DeliveryState } from '../ui/outbox.js';
 import { formatMessageId, formatTimestamp } from '../ui/text.js';
@@ -42,15 +42,23 @@ export function MessagesPanel({ session, status }: PanelProps) {
         <h2 id="conversation">{partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}</h2>
         {partner !== undefined && <span class="node-note">Private messages</span>}
         <div class="message-filters">
-          <TextFilter inbox={inbox} />
+          <TextFilter key={partner ?? ''} inbox={inbox} />
           {hasTopics && <TopicFilter inbox={inbox} />}
         </div>
       </div>
-      <MessageList key={JSON.stringify([partner, displayed.filter])} session={session} conversation={displayed} />
+      <MessageList
+        key={JSON.stringify([partner, displayed.filter, displayed.focus?.resumeToken])}
+        session={session}
+        conversation={displayed}
+      />
       {session.canWrite ? (
         <MessageForm key={partner ?? ''} session={session} conversation={conversation} hasTopics={hasTopics} />
       ) : (
-        <p class="write quiet">Sending messages requires a token or certificate with the write scope.</p>
+        <p class="write quiet">
+          {session.isLocked()
+            ? 'This node cannot send messages until the lesson is complete.'
+            : 'Sending messages requires a token or certificate with the write scope.'}
+        </p>
       )}
     </section>
   );
@@ -114,8 +122,14 @@ function MessageList({ session, conversation }: MessageListProps) {
     useCallback((isAtEnd) => inbox.setAtEnd(conversation, isAtEnd), [conversation, inbox]),
   );
   const { isAtEnd, isBehind, unread, messages } = conversation;
-  // The list opens at its end, wherever the user has left it, and returns there after `Inbox.showNewest`.
-  useLayoutEffect(toEnd, [toEnd]);
+  // The list opens at a search result or else at its end, to which it returns after `Inbox.showNewest`.
+  useLayoutEffect(() => {
+    const [list, row] = [ref.current, ref.current?.querySelector('[aria-current]')];
+    if (!list || !row) return toEnd();
+    list.scrollTop += row.getBoundingClientRect().top - list.getBoundingClientRect().top - list.clientHeight / 3;
+    list.focus({ preventScroll: true });
+    onScroll();
+  }, [ref, onScroll, toEnd]);
   useLayoutEffect(() => (isAtEnd ? toEnd() : undefined));
   const isVisible = isPageVisible.value;
   useEffect(() => {
@@ -182,6 +196,8 @@ function Messages({ session, conversation }: MessageListProps) {
             message={message}
             label={formatLabel(message, origins)}
             isOwn={isOwn}
+            isFocus={message === conversation.focus}
+            onOpen={filter.textContains === '' ? undefined : () => inbox.showInContext(message, session.client)}
             delivery={
               isOwn
                 ? (session.sendStatuses.get(message) ?? own.find((each) => isEntryOf(each, message))?.state)
@@ -257,6 +273,10 @@ interface MessageRowProps {
   readonly message: NodeMessage;
   readonly label: string;
   readonly isOwn: boolean;
+  /** Whether the message is the search result that the user has opened. */
+  readonly isFocus: boolean;
+  /** Shows a search result in context. Undefined for other messages. */
+  readonly onOpen: (() => Promise<void>) | undefined;
   /** The send status of the message, or else its state in the outbox of this browser tab. */
   readonly delivery: SendStatus | DeliveryState | undefined;
   /** The neighbor that delivered the message, by name if known and otherwise by address. */
@@ -281,12 +301,16 @@ class MessageRow extends Component<MessageRowProps> {
     message: { origin, id, text, data, topic, acceptTime, kind, gap },
     label,
     isOwn,
+    isFocus,
+    onOpen,
     delivery,
     via,
   }: MessageRowProps) {
     if (gap !== undefined) return <GapRow range={label} gap={gap} />;
     return (
-      <li class={isOwn ? 'message own' : 'message'}>
+      // The row only enlarges the target of its button, which serves the keyboard.
+      // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-noninteractive-element-interactions
+      <li class={isOwn ? 'message own' : 'message'} aria-current={isFocus || undefined} onClick={onOpen && clickButton}>
         <p class="metadata">
           <bdi class="author">{origin}</bdi>{' '}
           {kind === MessageKind.RUMOR && <code title={`Message ${id} from ${origin}`}>{label}</code>}{' '}
@@ -302,6 +326,11 @@ class MessageRow extends Component<MessageRowProps> {
             </Badge>
           )}{' '}
           {delivery !== undefined && <DeliveryBadge state={delivery} />}{' '}
+          {onOpen && (
+            <CommandButton class="plain" onCommand={onOpen}>
+              Show in context
+            </CommandButton>
+          )}{' '}
           {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}
         </p>
         <p class="text" dir="auto">
@@ -319,6 +348,12 @@ class MessageRow extends Component<MessageRowProps> {
       </li>
     );
   }
+}
+
+/** Forwards a click on a row to its button, unless the user has clicked a control or has selected text. */
+function clickButton({ target, currentTarget }: MouseEvent): void {
+  if ((target as Element).closest('a, button') === null && getSelection()?.isCollapsed !== false)
+    (currentTarget as Element).querySelector('button')?.click();
 }
 
 function GapRow({ range, gap: { firstId, lastId, reason } }: { readonly range: string; readonly gap: Gap }) {

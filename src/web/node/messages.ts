@@ -35,8 +35,11 @@ export class Inbox {
   readonly topic = signal('');
   /** The text by which the selected conversation is filtered, or an empty string for all messages. */
   readonly search = signal('');
+  /** The messages around the search result that the user has opened. They replace the selected conversation. */
+  private readonly context = signal<Conversation | undefined>(undefined);
   /** The messages of the selected conversation that match the topic and the search, or undefined without a filter. */
   private readonly filtered = computed(() => {
+    if (this.context.value !== undefined) return this.context.value;
     const partner = this.selectedPartner.value;
     const filter = { topic: partner === undefined ? this.topic.value : '', textContains: this.search.value };
     return filter.topic === '' && filter.textContains === '' ? undefined : new Conversation(partner, this, filter);
@@ -50,7 +53,11 @@ export class Inbox {
   private readMarkers: ReadMarkerStore | undefined;
 
   /** @param key Identifies the node in local storage, where the read markers are persisted. */
-  constructor(private readonly key: string) {}
+  constructor(private readonly key: string) {
+    this.selectedPartner.subscribe(() => void (this.search.value = ''));
+    for (const each of [this.selectedPartner, this.topic, this.search])
+      each.subscribe(() => void (this.context.value = undefined));
+  }
 
   /** The private conversations that have messages or a draft, most recent first. */
   get privateConversations(): readonly Conversation[] {
@@ -90,8 +97,19 @@ export class Inbox {
     this.showNewest();
   }
 
+  /** Ends the search, and displays one of its results between the messages that precede and follow it. */
+  async showInContext(result: NodeMessage, client: LogReader): Promise<void> {
+    const { displayed } = this;
+    const context = new Conversation(displayed.partner, this, { ...displayed.filter, textContains: '' }, result);
+    await context.readLater(client, result);
+    if (this.displayed !== displayed) return;
+    this.search.value = '';
+    this.context.value = context;
+  }
+
   /** Moves the displayed conversation to its end. If it has fallen behind, its view then loads the newest messages. */
   showNewest(): void {
+    this.context.value = undefined;
     const { displayed } = this;
     if (displayed.isBehind) displayed.clear();
     displayed.isAtEnd = true;
@@ -118,6 +136,7 @@ export class Inbox {
     this.ownName = name;
     if (course === true) this.selectTopic('');
     for (const conversation of this.byPartner.values()) conversation.clear();
+    this.context.value = undefined;
     this.filtered.value?.clear();
     const publicConversation = this.conversationWith(undefined);
     const next = await publicConversation.readEarlier(client, signal);
@@ -215,11 +234,13 @@ export class Conversation {
   /**
    * @param partner Name of the other node, or undefined for the public conversation.
    * @param filter Restricts the conversation to the matching messages.
+   * @param focus The message at which the window opens, instead of at the newest message.
    */
   constructor(
     readonly partner: string | undefined,
     private readonly owner: { readonly ownName: string },
     readonly filter: Pick<MessageFilter, 'topic' | 'textContains'> = { topic: '', textContains: '' },
+    readonly focus?: NodeMessage,
   ) {}
 
   /** The cached messages, oldest first and without gaps. */
@@ -302,6 +323,17 @@ export class Conversation {
       this.hasEarlier = nextPageToken !== '';
     } while (this.hasEarlier && list[0]?.offset === first);
     return end;
+  }
+
+  /** Fills the empty cache with a message and one page of later messages. `readEarlier` continues from that message. */
+  async readLater(client: LogReader, first: NodeMessage): Promise<void> {
+    const filter = { conversation: this.partner ?? '', ...this.filter };
+    const { messages } = await client.listMessages({ pageSize: PAGE_SIZE, pageToken: first.resumeToken, filter });
+    this.list = [first, ...messages.filter(({ kind }) => this.partner !== undefined || kind !== MessageKind.PRIVATE)];
+    this.nextPage = first.resumeToken;
+    this.isAtEnd = false;
+    // Messages may have arrived during the request, so appending further ones could leave a gap.
+    this.isBehind = true;
   }
 
   /** Discards the cached messages but keeps the draft. */

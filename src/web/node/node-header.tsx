@@ -24,7 +24,9 @@ export function NodeHeader({ session, status, warnings }: PanelProps & { readonl
         ) : (
           <Badge tone="bad">{session.isShutDown.value ? 'Stopped' : 'Not responding'}</Badge>
         )}
-        {!session.canWrite && <Badge icon={Eye}>Read-only access</Badge>}
+        {!session.canWrite && (
+          <Badge icon={Eye}>{session.isLocked() ? 'Locked by the lesson' : 'Read-only access'}</Badge>
+        )}
       </div>
       {session.name === undefined && isLive && (scope === '' || scope === 'admin') && (
         <ConfirmButton

@@ -1,6 +1,6 @@
 // The state behind an open node view, and the lookup that replaces addresses with node names.
 
-import type { Client } from '@connectrpc/connect';
+import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { computed, signal } from '@preact/signals';
 import type { NodeMessage, NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
 import {
@@ -73,6 +73,8 @@ export class NodeSession {
     readonly api: Api,
     /** Identifies the node within its network. Undefined for a standalone node. */
     readonly name: NodeRef | undefined,
+    /** Returns whether an unfinished lesson forbids changes to the node. */
+    readonly isLocked: () => boolean = () => false,
   ) {
     this.client = api.node(name);
     const key = name === undefined ? '' : `${name.network}/${name.node}`;
@@ -95,9 +97,9 @@ export class NodeSession {
     void this.watcher.run();
   }
 
-  /** Whether the user's credentials allow changes to the node. */
+  /** Whether the user may change the node, which requires credentials that allow it and no lock. */
   get canWrite(): boolean {
-    return this.status.value?.scope !== 'read';
+    return this.status.value?.scope !== 'read' && !this.isLocked();
   }
 
   /** Whether the displayed data may be out of date. */
@@ -136,7 +138,13 @@ export class NodeSession {
   /** Shuts down a standalone node, which also serves this page. The page reconnects if the node is started again. */
   async shutDown(): Promise<void> {
     const status = this.status.value;
-    this.stopNotes = (await this.client.shutdown({})).notes;
+    try {
+      this.stopNotes = (await this.client.shutdown({})).notes;
+    } catch (error) {
+      // The node stops even if its handover fails.
+      if (ConnectError.from(error).code !== Code.DataLoss) throw error;
+      this.stopNotes = [describeError(error)];
+    }
     this.stoppedRun.value = status && runOf(status.info);
   }
 

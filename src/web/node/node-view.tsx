@@ -29,9 +29,16 @@ const POLL_INTERVAL_MS = 2_000;
 const TAB_IDS = ['overview', 'members', 'peers', 'files', 'output'] as const;
 type TabId = (typeof TAB_IDS)[number];
 
+interface NodeViewProps {
+  readonly api: Api;
+  readonly name: NodeRef | undefined;
+  /** Returns whether an unfinished lesson forbids changes to the node. */
+  readonly isLocked?: () => boolean;
+}
+
 /** Displays a node's health, messages, members, peers, files and output. `name` is undefined for a standalone node. */
-export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeRef | undefined }) {
-  const session = useMemo(() => new NodeSession(api, name), [api, name?.network, name?.node]);
+export function NodeView({ api, name, isLocked }: NodeViewProps) {
+  const session = useMemo(() => new NodeSession(api, name, isLocked), [api, name?.network, name?.node]);
   useEffect(() => () => session.close(), [session]);
   const { watcher, names } = session;
   const error = usePoll((stop) => session.refresh(stop), POLL_INTERVAL_MS, session).error.value;
@@ -40,7 +47,7 @@ export function NodeView({ api, name }: { readonly api: Api; readonly name: Node
   useUnreadTitle(session, status?.info.name);
   const hasNetworks = name !== undefined;
   const { kind } = session.state.value;
-  const restart = hasNetworks && kind === 'lost' && <RestartButtons api={api} name={name} />;
+  const restart = hasNetworks && kind === 'lost' && !session.isLocked() && <RestartButtons api={api} name={name} />;
   if (status === undefined && error !== '' && watcher.state.value.kind === 'live')
     return <ErrorState title="Cannot load the node">{asSentence(error)}</ErrorState>;
   if (status === undefined || !session.isLoaded.value)

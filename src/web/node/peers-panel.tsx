@@ -1,7 +1,7 @@
 // A node's peers: a summary for the overview, and the Peers tab with the peers and the routing table.
 
 import { useSignal } from '@preact/signals';
-import { Cable, CircleHelp, Plus, Signpost } from 'lucide-preact';
+import { Cable, CircleHelp, Plus, Power, Signpost } from 'lucide-preact';
 import { type Node, type Peer, PeerDialect, PeerReachability } from '../../gen/web/peerster/v1/node_pb.js';
 import { Badge, Card, EmptyState, FlagText } from '../ui/components.js';
 import {
@@ -127,7 +127,8 @@ function PeerRow({ session, status: { info }, peer }: PanelProps & { readonly pe
   );
 }
 
-function Reachability({ peer: { reachability } }: { readonly peer: Peer }) {
+function Reachability({ peer: { reachability, stopped } }: { readonly peer: Peer }) {
+  if (stopped) return <Badge icon={Power}>Stopped</Badge>;
   if (reachability === PeerReachability.REACHABLE) return <Badge tone="good">Reachable</Badge>;
   if (reachability === PeerReachability.UNREACHABLE) return <Badge tone="bad">Unreachable</Badge>;
   return <Badge icon={CircleHelp}>Unknown</Badge>;

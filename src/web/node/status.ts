@@ -109,6 +109,19 @@ export function ageOf(time: Timestamp | undefined, { currentTime }: Node): numbe
   return Math.max(0, toMs(currentTime) - toMs(time));
 }
 
+/** Age up to which a peer's last packet shows that the peer is running, in milliseconds. */
+const RECENT_PACKET_MS = 3_000;
+
+/** Reports whether a node is known to be running, because it is a live member or has just sent a packet. */
+export function isRunning(node: string, { info, members, peers }: NodeStatus): boolean {
+  return (
+    members.some(({ name, state }) => name === node && state === MemberState.ALIVE) ||
+    peers.some(
+      ({ name, stopped, lastHeardTime }) => name === node && !stopped && ageOf(lastHeardTime, info) < RECENT_PACKET_MS,
+    )
+  );
+}
+
 function toMs(time: Timestamp | undefined): number {
   return time === undefined ? 0 : timestampMs(time);
 }
@@ -198,6 +211,15 @@ function findUnreachable({ info, members, peers }: NodeStatus): Warning[] {
   if (info.membership === undefined) {
     if (peers.length === 0 || peers.some(({ reachability }) => reachability !== PeerReachability.UNREACHABLE))
       return [];
+    if (peers.every(({ stopped }) => stopped))
+      return [
+        {
+          tone: 'warn',
+          title: 'Every peer has stopped.',
+          advice: 'Messages stay on this node until a peer starts again.',
+          tab: 'peers',
+        },
+      ];
     const advice = 'Check that the peers are running and that firewalls allow UDP in both directions.';
     return [{ tone: 'bad', title: 'No peer is responding.', advice, tab: 'peers' }];
   }

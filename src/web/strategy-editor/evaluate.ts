@@ -54,9 +54,9 @@ export interface StrategyError {
 
 /**
  * A message from the worker to the editor: a heartbeat, the final result or an error. A heartbeat is the number of
- * strategies that have finished.
+ * strategies that have finished. `setup` means that the custom strategy does not run until the next heartbeat.
  */
-export type EvaluationMessage = number | StrategyEvaluation | StrategyError;
+export type EvaluationMessage = number | 'setup' | StrategyEvaluation | StrategyError;
 
 /**
  * Waits for a challenge from the editor, evaluates the strategy and replies with heartbeats and a result.
@@ -64,11 +64,21 @@ export type EvaluationMessage = number | StrategyEvaluation | StrategyError;
  * @param load Runs the strategy module, which is at the start of this worker's source code.
  */
 export function serveEvaluation(load: () => StrategyExports): void {
+  // The run would end before a timer in real time fires.
+  for (const [name, replacement] of [
+    ['setTimeout', 'after'],
+    ['setInterval', 'every'],
+  ] as const)
+    globalThis[name] = ((): never => {
+      throw new Error(`${name} does not follow the network's clock; use node.${replacement}(ms, callback)`);
+    }) as never;
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
     const reply = (message: EvaluationMessage): void => port?.postMessage(message);
     const run = async (): Promise<StrategyEvaluation> => {
       reply(0);
-      return evaluateStrategy(load(), challenge, reply);
+      const module = load();
+      reply('setup');
+      return evaluateStrategy(module, challenge, reply);
     };
     const fail = (error: unknown): void => reply(toStrategyError(error, load.toString().split('\n').length));
     addEventListener('unhandledrejection', ({ reason }) => fail(reason));
@@ -96,7 +106,13 @@ export async function evaluateStrategy(
   heartbeat: (finished: number) => void = () => {},
 ): Promise<StrategyEvaluation> {
   const log = new SendLog();
-  const custom = await runChallenge(challenge, strategyOf(module, log), () => heartbeat(0), log);
+  const custom = await runChallenge(
+    challenge,
+    strategyOf(module, log, () => heartbeat(0)),
+    () => heartbeat(0),
+    log,
+  );
+  heartbeat(1);
   const tree = await runChallenge(challenge, BUILT_IN_STRATEGIES.tree, () => heartbeat(1));
   const mongering = await runChallenge(challenge, BUILT_IN_STRATEGIES.mongering, () => heartbeat(2));
   return {
@@ -114,12 +130,16 @@ async function runChallenge(
 ): Promise<ScenarioRunner> {
   const network = await openNetwork(parseNetworkFile(file, 'challenge'), { strategy });
   network.engine.observe(observer);
-  await network.execute(() => heartbeat() === undefined && false);
+  await network.execute(() => heartbeat() === undefined && false, undefined, heartbeat);
   if (network.failure !== undefined) throw network.failure;
   return network;
 }
 
-function strategyOf({ default: create, parameters = {} }: StrategyExports, log: SendLog): NamedStrategy {
+function strategyOf(
+  { default: create, parameters = {} }: StrategyExports,
+  log: SendLog,
+  onCreate: () => void,
+): NamedStrategy {
   const example = '"export default (node) => ({ onRumor(rumor, from) { … } })"';
   if (create === undefined) throw new Error(`no strategy is exported; add ${example}`);
   if (typeof create !== 'function') throw new Error(`the default export must be a function, for example ${example}`);
@@ -127,12 +147,30 @@ function strategyOf({ default: create, parameters = {} }: StrategyExports, log: 
     if (act() instanceof Promise)
       throw new Error('strategy callbacks must not be async; use node.after to schedule work for later');
   };
-  const createInstrumented = (node: StrategyContext): Strategy =>
-    checkStrategy(create(log.instrument(node)), 'the strategy');
+  const createInstrumented = (node: StrategyContext): Strategy => {
+    onCreate();
+    return checkStrategy(create(explainPeers(log.instrument(node))), 'the strategy');
+  };
   return {
     name: 'yours',
     ...customStrategyFactory({ create: createInstrumented, hash: 1, parameters, takesAnyOrder: true, run }),
   };
+}
+
+/** Makes `node.peers` name the right call if a strategy uses it as an array, instead of returning undefined. */
+function explainPeers(node: StrategyContext): StrategyContext {
+  const get = (peers: StrategyContext['peers'], key: string | symbol): unknown => {
+    const isIndex = typeof key === 'string' && /^\d+$/.test(key);
+    if (typeof key === 'string' && !Array.isArray(peers) && (isIndex || (key in [] && !(key in peers))))
+      throw new Error(
+        `node.peers is not an array; use ${isIndex ? `node.peers.at(${key})` : `[...node.peers].${key}`}`,
+      );
+    const value: unknown = Reflect.get(peers, key);
+    return typeof value === 'function' ? value.bind(peers) : value;
+  };
+  const readPeers = (): StrategyContext['peers'] =>
+    Reflect.get(Object.getPrototypeOf(node) as StrategyContext, 'peers', node);
+  return Object.defineProperty(node, 'peers', { get: () => new Proxy(readPeers(), { get }) });
 }
 
 /**

@@ -8,7 +8,7 @@ import { findRejectedLine, findSyntaxError, toFunction } from './source.js';
 /** Source code of the iframe's script, injected by scripts/build/page.mjs. */
 declare const STRATEGY_FRAME: string;
 
-/** Maximum time between heartbeats from the worker, in milliseconds. */
+/** Maximum time between heartbeats from the worker while the custom strategy runs, in milliseconds. */
 const HEARTBEAT_TIMEOUT_MS = 3_000;
 /** Maximum duration of a run, in milliseconds. A typical run takes a few seconds, or longer on a slow device. */
 const RUN_TIMEOUT_MS = 60_000;
@@ -66,20 +66,22 @@ function awaitResult(
     let timer: ReturnType<typeof setTimeout>;
     const onTimeout = (): void =>
       resolve({
-        message: `timed out after ${HEARTBEAT_TIMEOUT_MS / 1_000} s waiting for a strategy callback to return; check for an infinite loop`,
+        message: `timed out after ${HEARTBEAT_TIMEOUT_MS / 1_000} s waiting for a strategy callback to return; check for an infinite loop, or run the strategy again if this device is busy`,
       });
     port.addEventListener(
       'message',
       ({ data }: MessageEvent<EvaluationMessage>) => {
         clearTimeout(timer);
+        if (data === 'setup') return;
         if (typeof data !== 'number') return resolve(data);
-        timer = setTimeout(onTimeout, HEARTBEAT_TIMEOUT_MS);
+        // The emulator's setup and the built-in strategies can take long on a slow device, but they cannot hang.
+        if (data === 0) timer = setTimeout(onTimeout, HEARTBEAT_TIMEOUT_MS);
         onProgress(data);
       },
       { signal },
     );
     // This timeout also covers a worker that never starts, or that sends heartbeats forever.
-    const message = `timed out after ${RUN_TIMEOUT_MS / 1_000} s; check for slow callbacks, and for timers or messages that trigger each other without end`;
+    const message = `timed out after ${RUN_TIMEOUT_MS / 1_000} s; unless this device is too slow, check for slow callbacks, and for timers or messages that trigger each other without end`;
     setTimeout(() => resolve({ message }), RUN_TIMEOUT_MS);
     signal.addEventListener('abort', () => resolve(CANCELED));
     port.start();

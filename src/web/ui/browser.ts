@@ -131,3 +131,13 @@ export function wait(ms: number): Promise<void> {
 export function randomId(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('-');
 }
+
+const owners = new Set<string>();
+
+/** Records whether closing the tab would lose the work of `owner`. If so, the browser asks for confirmation first. */
+export function guardClosing(owner: string, hasPendingWork: boolean): void {
+  if (hasPendingWork) owners.add(owner);
+  else owners.delete(owner);
+  // oxlint-disable-next-line unicorn/prefer-add-event-listener -- there is one handler, and tests run without a window
+  globalThis.onbeforeunload = owners.size === 0 ? null : (event) => event.preventDefault();
+}

@@ -11,7 +11,7 @@ import type { Client } from '@connectrpc/connect';
 import { type ReadonlySignal, signal } from '@preact/signals';
 import type { NodeMessage, NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { describeError, isConnectionError } from '../api/api.js';
-import { randomId, readStored, wait, writeStored } from './browser.js';
+import { guardClosing, randomId, readStored, wait, writeStored } from './browser.js';
 
 /** The fields of a message that the user chooses. `destination` is empty for a public message. */
 export type Submission = Pick<NodeMessage, 'text' | 'topic' | 'destination'>;
@@ -51,7 +51,9 @@ export abstract class Outbox<Details extends object> {
   constructor(
     private readonly key: string,
     private readonly stop: AbortSignal,
-  ) {}
+  ) {
+    stop.addEventListener('abort', () => this.guardPending());
+  }
 
   /** The messages in the order of their submission. */
   get messages(): ReadonlySignal<readonly OutboxMessage<Details>[]> {
@@ -93,9 +95,19 @@ export abstract class Outbox<Details extends object> {
     const forgotten = new Set(messages.filter(isAccepted).slice(0, -MAX_ACCEPTED_MESSAGES));
     this.list.value = messages.filter((message) => !forgotten.has(message));
     if (!this.stop.aborted) writeStored(this.key, this.list.value, 'sessionStorage');
+    this.guardPending();
     const busy = new Set(messages.filter(({ state }) => state === 'sending').map(({ destination }) => destination));
     const next = messages.find(({ state, destination }) => state === 'queued' && !busy.has(destination));
     if (next !== undefined) void this.send(next);
+  }
+
+  /** Failed messages count only while the outbox is displayed, because the user could not discard them otherwise. */
+  private guardPending(): void {
+    const unsent = this.list.value.filter((message) => !isAccepted(message));
+    guardClosing(
+      this.key,
+      unsent.some(({ state }) => state !== 'failed' || !this.stop.aborted),
+    );
   }
 
   /** Changes a message, unless it has left the state `from` in the meantime. */

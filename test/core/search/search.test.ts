@@ -196,7 +196,7 @@ describe('search replies', () => {
   test('a search reply that matches no search is added to the most recent search', () => {
     const node = new NodeHarness({ peers: [a] });
     const [one, two] = [search(node, ['f']), search(node, ['g'])];
-    node.receive(a, reply('Ann', 'F.G', X, [1], 1));
+    node.receive(a, reply('Ann', 'other', X, [1], 1));
     expect([one.matches.length, two.matches.length]).toEqual([0, 1]);
   });
 

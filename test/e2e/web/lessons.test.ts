@@ -73,6 +73,7 @@ test("an interactive lesson shows the result of each of the user's guesses and k
   await page.getByRole('button', { name: 'Only the west' }).click();
   const before = await canvasBounds();
   await page.getByText('Correct. Your answer: Only the west. Only the west has the rumor').waitFor();
+  expect(await page.locator('.lesson-card:focus').count()).toBe(1);
   await page.getByRole('button', { name: 'No', exact: true }).click();
   await page.getByText('Not quite. Your answer: No. The rumor reached every node').waitFor();
   expect(await canvasBounds()).toEqual(before);
@@ -166,4 +167,33 @@ test('the lesson about a lying node labels altered copies, and takes a guess whi
   await page.getByText('Not quite. Your answer: ann').waitFor();
   await page.locator('.handles').getByRole('button', { name: /^bob/ }).press('Enter');
   await page.getByText('Correct. Your answer: bob').waitFor();
+});
+
+test('an answer keeps the focus in the lesson, and a click on the graph afterward keeps the verdict', async ({
+  pages,
+  server,
+}) => {
+  const page = await pages.open({ hasTools: false });
+  await page.goto(`${server.url}#/lesson-traffic-1004`);
+  await page.getByRole('button', { name: 'Never' }).press('Enter');
+  await page.getByText('In the graph below, neighbors still never compare').waitFor();
+  await page.keyboard.press('Tab');
+  expect(await page.evaluate(() => document.activeElement?.textContent)).toMatch(/^Next: /);
+  const legend = await page.locator('.legend').textContent();
+  await page.getByRole('button', { name: /^n2\b/ }).first().press('Enter');
+  await expect.poll(() => page.locator('.legend').textContent()).not.toBe(legend);
+  expect(await page.locator('.lesson-card').textContent()).toContain('Your answer: Never.');
+});
+
+test("a node's page cannot change the network of a lesson until the lesson is complete", async ({ page, server }) => {
+  const lesson = `${server.url}#/lesson-memory-1005`;
+  await page.goto(lesson);
+  await page.getByRole('button', { name: 'Nothing' }).waitFor();
+  await page.goto(`${lesson}/bob`);
+  await page.getByText('This node cannot send messages until the lesson is complete.').waitFor();
+  await page.goto(lesson);
+  await page.getByRole('button', { name: 'Nothing' }).click();
+  await page.getByText('Lesson complete').waitFor();
+  await page.goto(`${lesson}/bob`);
+  await page.getByLabel('Message to everyone').waitFor();
 });

@@ -274,3 +274,33 @@ test('a custom strategy in the browser cannot access the network, the API or the
   await expect.poll(() => reached).toContain('the page');
   other.close();
 });
+
+test('the editor names the right call for array methods of node.peers and for browser timers', async ({
+  server,
+  page,
+}) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  await runStrategy(page, FLOOD.replace('node.peers', '[node.peers[0]]'), 'Error on line 3');
+  await waitForError(page, 'for (const', 'use node.peers.at(0)');
+  await runStrategy(page, `\n${FLOOD.replace('node.peers', 'node.peers.filter(Boolean)')}`, 'Error on line 4');
+  await waitForError(page, 'for (const', 'use [...node.peers].filter');
+  await runStrategy(
+    page,
+    FLOOD.replace('node.send(rumor, peer)', 'setTimeout(() => node.send(rumor, peer))'),
+    'Error on line 3',
+  );
+  await waitForError(page, 'setTimeout', 'use node.after');
+});
+
+test('a device that is slow outside the strategy is not told about an infinite loop', async ({ server, page }) => {
+  await page.goto(`${server.url}playground.html#strategy`);
+  // Stall the worker once, when it reports that the first built-in strategy is running.
+  const stall = `const post = MessagePort.prototype.postMessage;
+MessagePort.prototype.postMessage = function (message) {
+  post.call(this, message);
+  if (message !== 1) return;
+  MessagePort.prototype.postMessage = post;
+  for (const end = Date.now() + 4000; Date.now() < end; );
+};`;
+  await runStrategy(page, `${stall}\n${FLOOD}`, 'Goal reached');
+});

@@ -77,7 +77,10 @@ const STRATEGIES = {
   'undefined variable': [onRumor('node.send(rumor, peer);'), /Error on line 3\s+ReferenceError/],
   'exception while loading': [`\nnull.a;\n${FLOOD}`, /Error on line 2\s+TypeError/],
   'unprintable exception': [onRumor('throw Object.create(null);'), RegExp(ANY_ERROR)],
-  'exception in a timer': [`setTimeout(() => { throw new Error('Late'); });\n${FLOOD}`, RegExp(`${ANY_ERROR}.*Late`)],
+  'exception in a microtask': [
+    `queueMicrotask(() => { throw new Error('Late'); });\n${FLOOD}`,
+    RegExp(`${ANY_ERROR}.*Late`),
+  ],
   'rejected promise': [onRumor('(async () => missing)();'), /Error on line 3\s+ReferenceError/],
   'stack overflow': [onRumor('(function again() { again(); })();'), /Error on line 3\s+.*(recursion|call stack)/],
   'infinite loop': [onRumor('for (;;);'), /check for an infinite loop/],
@@ -99,7 +102,10 @@ const STRATEGIES = {
   'closed worker': [`close();\n${FLOOD}`, RegExp(ANY_ERROR)],
   'endless heartbeats': [
     `const post = MessagePort.prototype.postMessage;
-    MessagePort.prototype.postMessage = function () { setInterval(() => post.call(this, 0), 500); };
+    MessagePort.prototype.postMessage = function again() {
+      post.call(this, 0);
+      (self.signal = AbortSignal.timeout(500)).onabort = () => again.call(this);
+    };
     throw new Error('Never reported');`,
     /Timed out after 60 s/,
   ],

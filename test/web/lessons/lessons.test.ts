@@ -152,9 +152,9 @@ test('the lesson on random spreading reports that the rumor missed some nodes', 
   expect(text).toMatch(/1\d of 20 nodes and stopped/);
   await driver.advance(10_000);
   expect(driver.text).toBe(text);
-  await driver.runner.publishFrom('n2'); // The graph now displays another rumor, which the verdict does not describe.
+  await driver.runner.publishFrom('n2');
   await driver.advance(STEP_MS);
-  expect(driver.text).toBe(' Random forwarding is cheap but unreliable.');
+  expect(driver.text).toBe(text);
 });
 
 test.for(LESSONS.filter(({ initialTraceMs }) => initialTraceMs === undefined))(

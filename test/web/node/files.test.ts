@@ -195,6 +195,7 @@ describe('Downloads', () => {
         calls.push(name);
         for await (const event of follow(name, signal)) yield create(DownloadFileResponseSchema, { event });
       },
+      async *searchFiles() {},
       cancelDownload: async ({ metahash = '' }: { readonly metahash?: string }) => void canceled.push(metahash),
     };
     return { downloads: new Downloads(client as never, stop.signal), calls, canceled };
@@ -242,7 +243,7 @@ describe('Downloads', () => {
     await vi.advanceTimersByTimeAsync(0);
     expect(downloads.all.value[0]?.state.value).toEqual({
       kind: 'stopped',
-      reason: 'no known source for this file',
+      reason: 'a search found no node that has this file',
     });
     isKnown = true;
     downloads.start(downloadRequest('notes'));

@@ -152,6 +152,7 @@ class Peer:
         dialect: Packet encoding of the peer. UNSPECIFIED until the peer has sent a Status packet.
         name: Name that the peer has announced. Empty if the name is unknown.
         reachability: Whether the peer responds, as far as the existing traffic shows.
+        stopped: True if the peer has finished a graceful stop and has not returned.
     """
 
     address: str
@@ -160,6 +161,7 @@ class Peer:
     dialect: PeerDialect
     name: str
     reachability: PeerReachability
+    stopped: bool = False
 
 
 @dataclass(frozen=True)

@@ -177,8 +177,8 @@ class _PeerReachabilityEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Peer
     PEER_REACHABILITY_UNREACHABLE: _PeerReachability.ValueType  # 2
     """The peer has sent nothing for 10 seconds (or three times `ackTimeout`, if longer) after a rumor or the fifth attempt
     of a progress query, or has been silent for at least 30 seconds and 20 times its usual interval between Statuses.
-    In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has ignored the
-    node's polls. Any packet makes the peer reachable again.
+    In the default mode, a peer is also unreachable once it has finished a graceful stop, and so is a discovered peer
+    that has ignored the node's polls. The peer is reachable again when its packets resume.
     """
     PEER_REACHABILITY_UNKNOWN: _PeerReachability.ValueType  # 3
     """There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
@@ -195,8 +195,8 @@ PEER_REACHABILITY_REACHABLE: PeerReachability.ValueType  # 1
 PEER_REACHABILITY_UNREACHABLE: PeerReachability.ValueType  # 2
 """The peer has sent nothing for 10 seconds (or three times `ackTimeout`, if longer) after a rumor or the fifth attempt
 of a progress query, or has been silent for at least 30 seconds and 20 times its usual interval between Statuses.
-In the default mode, a discovered peer is also unreachable once it has finished a graceful stop or has ignored the
-node's polls. Any packet makes the peer reachable again.
+In the default mode, a peer is also unreachable once it has finished a graceful stop, and so is a discovered peer
+that has ignored the node's polls. The peer is reachable again when its packets resume.
 """
 PEER_REACHABILITY_UNKNOWN: PeerReachability.ValueType  # 3
 """There is not enough traffic to decide. The peer has never sent a packet, or it has been silent for at least a minute
@@ -1143,8 +1143,8 @@ class MessageFilter(_message.Message):
     text_contains: _builtins.str
     """Optional. Matches only messages whose text contains this string, which can have up to 8,192 bytes. The comparison
     ignores letter case in every script, and how an accented letter is encoded: "CAFÉ" finds "café", but "cafe" does
-    not. The string has no wildcards, and its spaces count. Binary messages never match. Gaps match, because the
-    skipped rumors may have contained the string.
+    not. "İ" equals "i". The string has no wildcards, and its spaces count. Binary messages never match. Gaps match,
+    because the skipped rumors may have contained the string.
 
     The node has no index of texts, so it reads every message that meets the other criteria. Each ListMessages call
     reads a limited part of the log, and returns an empty page with a `next_page_token` if that part has no match.
@@ -1178,6 +1178,7 @@ class Peer(_message.Message):
     DIALECT_FIELD_NUMBER: _builtins.int
     NAME_FIELD_NUMBER: _builtins.int
     REACHABILITY_FIELD_NUMBER: _builtins.int
+    STOPPED_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     """The peer's gossip address, as `ip:port`."""
     configured: _builtins.bool
@@ -1190,6 +1191,10 @@ class Peer(_message.Message):
     """
     reachability: Global___PeerReachability.ValueType
     """Whether the peer responds, as far as the existing traffic shows."""
+    stopped: _builtins.bool
+    """True if the peer has announced the end of a graceful stop and has not returned. Such a peer is unreachable. A node
+    in the course mode does not announce the end of its stop.
+    """
     @_builtins.property
     def last_heard_time(self) -> _timestamp_pb2.Timestamp:
         """The time at which the node last received a packet from the peer. Unset if no packet has been received."""
@@ -1203,10 +1208,11 @@ class Peer(_message.Message):
         dialect: Global___PeerDialect.ValueType = ...,
         name: _builtins.str = ...,
         reachability: Global___PeerReachability.ValueType = ...,
+        stopped: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["last_heard_time", b"last_heard_time"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "configured", b"configured", "dialect", b"dialect", "last_heard_time", b"last_heard_time", "name", b"name", "reachability", b"reachability", "stopped", b"stopped"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2817,7 +2823,8 @@ class SearchFilesRequest(_message.Message):
     @_builtins.property
     def keywords(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """Up to 64 keywords to search for, with up to 8,192 bytes in total. A file matches if its name contains any keyword.
-        Matching is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set,
+        Matching ignores letter case, as `MessageFilter.text_contains` does, but is case-sensitive in the course mode.
+        `*` matches any sequence of characters. Required unless `search_id` is set,
         in which case the keywords are ignored.
         """
 

@@ -1,4 +1,4 @@
-import { setImmediate as callSoon } from './timers.js';
+import { setTimeout as callLater, setImmediate as callSoon } from './timers.js';
 
 /** Browser replacement for `setImmediate` from `node:timers/promises`. */
 export function setImmediate(): Promise<void> {
@@ -7,5 +7,5 @@ export function setImmediate(): Promise<void> {
 
 /** Browser replacement for `setTimeout` from `node:timers/promises`. */
 export function setTimeout(ms: number): Promise<void> {
-  return new Promise((resolve) => void self.setTimeout(resolve, ms));
+  return new Promise((resolve) => void callLater(resolve, ms));
 }

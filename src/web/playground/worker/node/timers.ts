@@ -14,6 +14,10 @@ export function setImmediate(callback: () => void): void {
   port2.postMessage(undefined);
 }
 
+// The editor replaces the global timers, so that strategies cannot use them.
+const startTimeout = self.setTimeout.bind(self);
+const startInterval = self.setInterval.bind(self);
+
 /** A timer with the methods that the API handlers call. A browser's own timer is a number, which has no methods. */
 class Timer {
   private id: number;
@@ -39,11 +43,11 @@ class Timer {
 }
 
 export function setTimeout(callback: () => void, ms?: number, ...values: readonly unknown[]): Timer {
-  return new Timer(() => self.setTimeout(callback, ms, ...values));
+  return new Timer(() => startTimeout(callback, ms, ...values));
 }
 
 export function setInterval(callback: () => void, ms?: number): Timer {
-  return new Timer(() => self.setInterval(callback, ms));
+  return new Timer(() => startInterval(callback, ms));
 }
 
 export function clearTimeout(timer: Timer | undefined): void {
