@@ -15,7 +15,7 @@ function createCluster() {
   const model = new NetworkModel();
   const { members, changes, nodes } = model;
   for (const node of NODES) nodes.intern(`n${node + 1}`);
-  changes.setSnapshot(0, { states: NODES.map(() => 'up'), links: new Set(), faults: new Set() });
+  changes.setSnapshot(0, { states: NODES.map(() => 'up'), links: new Set(), faults: new Map() });
   const report = (at: number, observers: readonly number[], member: number, reason: Reason): void => {
     for (const observer of observers) members.add(observer, { member, reason, at });
   };
