@@ -238,8 +238,15 @@ export class TimelineExecutor {
     }
   }
 
-  private apply(action: TimelineAction): unknown {
+  /**
+   * Applies an action, and returns a promise if the action does not end at once.
+   *
+   * @param isCommand Whether a client has requested the action and waits for its result. A timeline's author cannot know
+   *   which nodes will have stopped, so only a timeline tolerates such nodes.
+   */
+  apply(action: TimelineAction, isCommand = false): unknown {
     const { engine, faults } = this;
+    const tolerate = (done: Promise<void>, node?: number) => (isCommand ? done : this.unlessStopped(done, node));
     switch (action.do) {
       case 'fault':
         engine.checkFault?.(action.fault);
@@ -250,22 +257,23 @@ export class TimelineExecutor {
         return this.add(action);
       case 'restart':
         return this.forEachNode(action.nodes, (node) => {
+          if (isCommand) return engine.restart(node, action.memory);
           this.downByTimeline.delete(node);
           return engine.restart(node, this.hasLostMemory(node) ? 'lost' : action.memory);
         });
       case 'crash':
         return this.forEachNode(action.nodes, (node) => {
-          this.downByTimeline.add(node);
-          return this.unlessStopped(engine.crash(node), node);
+          if (!isCommand) this.downByTimeline.add(node);
+          return tolerate(engine.crash(node), node);
         });
       case 'remove':
-        return this.forEachNode(action.nodes, (node) => this.unlessStopped(engine.remove(node)));
+        return this.forEachNode(action.nodes, (node) => tolerate(engine.remove(node)));
       case 'pause':
       case 'resume':
-        return this.forEachNode(action.nodes, (node) => this.unlessStopped(engine[action.do](node), node));
+        return this.forEachNode(action.nodes, (node) => tolerate(engine[action.do](node), node));
       case 'link':
       case 'unlink':
-        return this.unlessStopped(engine[action.do](this.find(action.ends[0]), this.find(action.ends[1])));
+        return tolerate(engine[action.do](this.find(action.ends[0]), this.find(action.ends[1])));
       case 'publish':
         return this.publish(this.find(action.from), action.text, 'request' in action ? action.request : undefined);
     }

@@ -8,6 +8,7 @@ import { isPlainText } from '../../core/protocol/content.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
 import type { Time } from '../engines/time.js';
+import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { type TimelineCommand, toTimelineCommand } from './timeline-command.js';
 
 /**
@@ -55,6 +56,12 @@ export class CommandLog {
 
   get now(): Moment {
     return { at: this.time.now, rounds: this.time.rounds };
+  }
+
+  /** Records an action that has been executed. */
+  record(action: TimelineAction, moment = this.now): void {
+    if (action.do === 'add' && 'program' in action) this.omit(`the program of ${action.name}`);
+    this.add(toTimelineCommand(action), moment);
   }
 
   /** Records a command after all commands up to the given moment. */
@@ -146,7 +153,7 @@ export function recordCommands(
     if (messages.every(isPlainText))
       for (const [index, { payload: text }] of messages.entries()) {
         const request = identity && { request: { ...identity, index, count: messages.length } };
-        commandLog.add(toTimelineCommand({ do: 'publish', from: node, text, ...request }), waitStart);
+        commandLog.record({ do: 'publish', from: node, text, ...request }, waitStart);
       }
     else commandLog.omit(`a message with a topic or a binary payload from ${node}`);
     waitStart = undefined;

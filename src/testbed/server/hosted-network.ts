@@ -38,7 +38,6 @@ import { Radio } from './radio.js';
 import { type FaultHooks, RandomFaultInjector } from './random-fault-injector.js';
 import type { RunEnd } from './run-end.js';
 import { TimedFaults } from './timed-faults.js';
-import { toTimelineCommand } from './timeline-command.js';
 
 interface HostedNetworkOptions {
   /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
@@ -158,7 +157,7 @@ export class HostedNetwork {
     if (!engine.time.isVirtual) engine.observe({ onPacket: () => this.memory.measure() });
     this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandLog(engine.time);
-    this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
+    this.faults = new TimedFaults(engine, faults, (id) => void this.execute({ do: 'heal', ids: [id] }));
     faults.onChange((fault, active) =>
       this.eventLog.recordFault(engine.time.now, fault, active, this.faults.describe(fault)),
     );
@@ -225,9 +224,18 @@ export class HostedNetwork {
     else this.runExclusively(change).catch(() => {});
   }
 
-  /** Executes an action and records it for replays. An error is reported in `Network.failure`. */
+  /** Executes a client's command, and records it for replays if it succeeds. The caller validates the command. */
+  async execute(action: TimelineAction): Promise<void> {
+    if ('nodes' in action && action.nodes.length === 0) return;
+    const done = this.network.timeline.apply(action, true);
+    // Virtual time does not wait for promises, so the end of a fault must be recorded before this method returns.
+    if (done instanceof Promise) await done;
+    this.commands.record(action);
+  }
+
+  /** Executes an action of the server's own and records it for replays. An error is reported in `Network.failure`. */
   runAction(action: TimelineAction): Promise<void> {
-    return this.network.timeline.runNow(action, () => this.commands.add(toTimelineCommand(action)));
+    return this.network.timeline.runNow(action, () => this.commands.record(action));
   }
 
   close(): Promise<void> {

@@ -19,7 +19,7 @@ export class TimedFaults {
   constructor(
     private readonly engine: Engine,
     private readonly faults: ActiveFaults,
-    /** Callback that receives the ID of each fault that expires. */
+    /** Heals a fault that has expired. */
     private readonly onExpiry: (id: string) => void,
   ) {
     // Cancel the expiration timer whenever a fault starts or ends. A timeline may heal a fault early and then reuse its
@@ -77,10 +77,10 @@ export class TimedFaults {
   }
 
   /**
-   * Heals the requested faults, or all faults if the list is empty, and returns the IDs of those that were still
-   * active. Throws UNKNOWN_FAULT, without healing anything, if an ID is neither active nor ended.
+   * Returns the IDs of the requested faults that are still active, or of all active faults if the list is empty. Throws
+   * UNKNOWN_FAULT if an ID is neither active nor ended.
    */
-  heal(requested: readonly string[]): string[] {
+  selectActive(requested: readonly string[]): string[] {
     const [active, wanted] = [new Set(this.list().map(({ id }) => id)), new Set(requested)];
     const unknown = requested.find((id) => !active.has(id) && !this.faults.hasEnded(id));
     if (unknown !== undefined)
@@ -88,9 +88,7 @@ export class TimedFaults {
         'UNKNOWN_FAULT',
         (term) => `unknown fault "${unknown}"; use ${term('ListFaults')} to list the active faults`,
       );
-    const ids = [...active].filter((id) => wanted.size === 0 || wanted.has(id));
-    for (const id of ids) this.faults.remove(id);
-    return ids;
+    return [...active].filter((id) => wanted.size === 0 || wanted.has(id));
   }
 
   close(): void {
@@ -102,12 +100,7 @@ export class TimedFaults {
     if (duration === undefined) return;
     const { time } = this.engine;
     const at = time.now + duration;
-    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), 'as command') });
-  }
-
-  private expire(id: string): void {
-    this.faults.remove(id);
-    this.onExpiry(id);
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.onExpiry(id), 'as command') });
   }
 
   private cancelExpiry(id: string): void {

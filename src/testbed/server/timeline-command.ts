@@ -17,7 +17,7 @@ export function toTimelineCommand(action: TimelineAction): TimelineCommand {
     case 'heal':
       return { $case: 'heal', value: { ids: [...action.ids] } };
     case 'add':
-      return { $case: 'add', value: api.NewNode.fromPartial(action as never) };
+      return { $case: 'add', value: api.NewNode.fromPartial({ ...action, program: undefined } as never) };
     case 'restart':
       return {
         $case: 'restart',

@@ -22,7 +22,6 @@ import type { HostedNetwork } from '../hosted-network.js';
 import { estimateNamedLinks, estimateNodes } from '../memory/memory-estimates.js';
 import { readStrategy, toNetworkNodeMessage } from '../network-messages.js';
 import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
-import { toTimelineCommand } from '../timeline-command.js';
 
 /** Adds the nodes of a request, unless it is a retry. Throws REQUEST_ID_REUSED, or the errors of `addNewNodes`. */
 export function addNodes(
@@ -78,9 +77,8 @@ export function addNewNodes(
     for (const [at, node] of requests.entries()) {
       await pace();
       const name = names[at] as string;
-      nodes.push(await engine.add(readScenarioNode(node, name, programs[at])));
-      if (node.program !== undefined) hosted.commands.omit(`the program of ${name}`);
-      hosted.commands.add({ $case: 'add', value: { ...node, name, neighbors: [], program: undefined } });
+      await hosted.execute({ do: 'add', ...readScenarioNode(node, name, programs[at]), neighbors: [] });
+      nodes.push(engine.find(name) as number);
     }
     for (const [at, { neighbors }] of requests.entries()) {
       for (const neighbor of neighbors) {
@@ -93,14 +91,15 @@ export function addNewNodes(
 }
 
 /** Makes two nodes peers of each other, and creates their link if it does not exist. */
-async function link({ engine, commands }: HostedNetwork, a: number, b: number): Promise<void> {
-  if (engine.areLinked(a, b)) {
-    await engine.restorePeer(a, b);
-    await engine.restorePeer(b, a);
-    return;
-  }
-  await engine.link(a, b);
-  commands.add({ $case: 'link', value: { a: engine.names[a] as string, b: engine.names[b] as string } });
+async function link(hosted: HostedNetwork, a: number, b: number): Promise<void> {
+  const { engine } = hosted;
+  if (!engine.areLinked(a, b)) return hosted.execute({ do: 'link', ends: endsOf(engine, a, b) });
+  await engine.restorePeer(a, b);
+  await engine.restorePeer(b, a);
+}
+
+function endsOf({ names }: Engine, a: number, b: number): readonly [string, string] {
+  return [names[a] as string, names[b] as string];
 }
 
 export function readScenarioNode(
@@ -163,11 +162,10 @@ export async function applyNodeCommand(
       command === 'remove'
         ? selectNodes(hosted.engine, selection, hosted.random, { ignoreRemoved: true })
         : selectToChange(hosted, selection, command);
-    const { engine, commands, randomFaults } = hosted;
+    const { engine, randomFaults } = hosted;
     const changing = stopsNodes(command) ? await randomFaults.handOver(nodes, command) : nodes;
     if (command === 'remove') leaving = changing.filter((node) => engine.state(node) === 'up');
-    await Promise.all(changing.map((node) => engine[command](node)));
-    if (changing.length > 0) commands.add(toTimelineCommand({ do: command, nodes: namesOf(engine, changing) }));
+    await hosted.execute({ do: command, nodes: namesOf(engine, changing) });
     return { names: namesOf(engine, nodes) };
   });
   for (const node of leaving) await checkHandover(hosted, node);
@@ -204,11 +202,8 @@ export function restartNodes(
     const memoryKind = readRestartMemory(memory, 'lost');
     if (memoryKind === 'kept') for (const node of nodes) engine.checkCanKeepState(node);
     const running = nodes.filter((node) => engine.state(node) !== 'down');
-    await Promise.all(running.map((node) => engine.crash(node)));
-    if (running.length > 0) hosted.commands.add(toTimelineCommand({ do: 'crash', nodes: namesOf(engine, running) }));
-    await Promise.all(nodes.map((node) => engine.restart(node, memoryKind)));
-    if (nodes.length > 0)
-      hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, nodes), memory: memoryKind }));
+    await hosted.execute({ do: 'crash', nodes: namesOf(engine, running) });
+    await hosted.execute({ do: 'restart', nodes: namesOf(engine, nodes), memory: memoryKind });
     return { nodes: nodes.map((node) => toNetworkNodeMessage(hosted, node)) };
   });
 }
@@ -229,7 +224,7 @@ export function addLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[
 /** Removes links. Throws UNKNOWN_NODE, INVALID_REQUEST or INVALID_STATE before removing any link. */
 export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
   return hosted.runExclusively(async () => {
-    const { engine, commands } = hosted;
+    const { engine } = hosted;
     const ends = readLinkEnds(engine, links);
     const missing = links[ends.findIndex(([a, b]) => !engine.areLinked(a, b))];
     if (missing !== undefined)
@@ -239,8 +234,7 @@ export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLi
       );
     for (const [a, b] of ends) {
       if (!engine.areLinked(a, b)) continue; // The request lists the link twice.
-      await engine.unlink(a, b);
-      commands.add({ $case: 'unlink', value: { a: engine.names[a] as string, b: engine.names[b] as string } });
+      await hosted.execute({ do: 'unlink', ends: endsOf(engine, a, b) });
     }
     return {};
   });
