@@ -12,7 +12,7 @@ from itertools import count
 from math import inf
 from typing import Any
 
-type Model = Callable[..., tuple[Any, Any]]
+Model = Callable[..., tuple[Any, Any]]
 """A sequential specification. ``model(state, name, *arguments)`` returns the next state and the operation's result.
 
 It must be deterministic. States are compared with ``==``, and the search is much faster if they are hashable. A model
