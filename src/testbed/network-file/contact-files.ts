@@ -6,7 +6,7 @@ import type { AddNote } from '../scenario/checks/problem.js';
 import type { ContactTrace } from '../scenario/mobility/plan-mobility.js';
 import { pairKey } from '../scenario/timeline/plan-timeline.js';
 import type { TimelineEntry } from '../scenario/timeline/timeline-entry.js';
-import { type Line, rowError, type TraceTimeOrigin } from './text-rows.js';
+import { rowError, type TextLine, type TraceTimeOrigin } from './text-rows.js';
 import { filledLines, forEachLine, readTraceTable, secondsToMs, unixStartOf, wordsOf } from './traces.js';
 
 /** Two nodes, with the number of their open contacts. */
@@ -23,7 +23,7 @@ interface ContactEvent {
   readonly isUp: boolean;
 }
 
-type AddEvent = (line: Line, at: number, a: string, b: string, isUp: boolean) => void;
+type AddEvent = (line: TextLine, at: number, a: string, b: string, isUp: boolean) => void;
 
 /** Matches the ONE's events about messages, which can share a file with the contacts. */
 const MESSAGE_EVENT = /^\s*[\d.]+\s+(?:(?:C|S|DE|A)\s+\S+|DR|R)\s+\S+\s+\S/;
@@ -56,7 +56,7 @@ export function parseContactTrace(
 
 /** Reads lines of the form `time CONN node node up|down [interface]`. Returns the time at which the run starts. */
 function readOneEvents(text: string, add: AddEvent, addNote: AddNote, clock: TraceTimeOrigin): number {
-  let earliest: (Line & { at: number }) | undefined;
+  let earliest: (TextLine & { at: number }) | undefined;
   let ignored = 0;
   forEachLine(text, (line) => {
     if (MESSAGE_EVENT.test(line.text)) return void ignored++;

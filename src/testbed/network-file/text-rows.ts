@@ -27,7 +27,7 @@ export interface TraceTimeOrigin {
   start?: number;
 }
 
-export type Line = Pick<TextRow, 'line' | 'text'>;
+export type TextLine = Pick<TextRow, 'line' | 'text'>;
 
 const SEPARATORS = ['\t', ';', ',', '|', ' '];
 /** Number of rows from which the separator is chosen. */
@@ -63,8 +63,8 @@ export function* parseRowBatches(text: string, rate: (rows: readonly TextRow[]) 
 }
 
 /** Groups lines into batches that do not end within a quoted field. */
-function* inBatches(lines: Iterable<Line>): Generator<Line[]> {
-  let batch: Line[] = [];
+function* inBatches(lines: Iterable<TextLine>): Generator<TextLine[]> {
+  let batch: TextLine[] = [];
   let quotes = 0;
   for (const line of lines) {
     if (line.text.includes('"')) quotes += line.text.split('"').length - 1;
@@ -75,7 +75,7 @@ function* inBatches(lines: Iterable<Line>): Generator<Line[]> {
   if (batch.length > 0) yield batch;
 }
 
-function chooseSeparator(lines: readonly Line[], rate: (rows: readonly TextRow[]) => number): string {
+function chooseSeparator(lines: readonly TextLine[], rate: (rows: readonly TextRow[]) => number): string {
   const readings = SEPARATORS.flatMap((separator) => {
     const sample = trySample(lines, separator);
     return sample === undefined ? [] : [{ separator, sample, rating: rate(sample) }];
@@ -91,7 +91,7 @@ function chooseSeparator(lines: readonly Line[], rate: (rows: readonly TextRow[]
 }
 
 /** Yields the lines that are not blank or comments, without their trailing comments. */
-export function* dataLines(text: string): Generator<Line> {
+export function* dataLines(text: string): Generator<TextLine> {
   const lineBreak = /\r\n?|\n|$/g;
   for (let start = 0, number = 1; start < text.length; start = lineBreak.lastIndex, number++) {
     const line = toLine(text.slice(start, (lineBreak.exec(text) as RegExpExecArray).index), number);
@@ -99,7 +99,7 @@ export function* dataLines(text: string): Generator<Line> {
   }
 }
 
-function toLine(raw: string, line: number): Line | undefined {
+function toLine(raw: string, line: number): TextLine | undefined {
   // A spreadsheet's error value, such as #N/A or #REF!, is a cell and not a comment.
   if (/^ *$|^\s*(?:%|#(?!N\/A|[A-Z/0]+[!?](?:[\t,;]|$)))/.test(raw)) return undefined;
   // Markdown and the tables that programs print have a rule below the header, such as `|:--|--:|` or `------ ------`.
@@ -110,8 +110,9 @@ function toLine(raw: string, line: number): Line | undefined {
 }
 
 /** Splits the first lines at a separator. Returns undefined if the separator does not fit them. */
-function trySample(lines: readonly Line[], separator: string): readonly TextRow[] | undefined {
-  const occurs = ({ text }: Line): boolean => text.includes(separator) || (separator === ' ' && text.includes('\t'));
+function trySample(lines: readonly TextLine[], separator: string): readonly TextRow[] | undefined {
+  const occurs = ({ text }: TextLine): boolean =>
+    text.includes(separator) || (separator === ' ' && text.includes('\t'));
   if (!lines.slice(0, SAMPLE_ROWS).some(occurs)) return undefined;
   try {
     // The additional lines complete a last row whose quoted field contains line breaks.
@@ -143,7 +144,7 @@ export function quotedTextsOf({ text }: TextRow): ReadonlySet<string> {
   return new Set(Array.from(text.matchAll(QUOTED_TEXT), ([, inner = '']) => inner.replaceAll('""', '"')));
 }
 
-function splitLines(lines: readonly Line[], separator: string, maxRows = -1): TextRow[] {
+function splitLines(lines: readonly TextLine[], separator: string, maxRows = -1): TextRow[] {
   // The CSV parser is several times slower, and only quotes require it.
   if (maxRows < 0 && !lines.some(({ text }) => text.includes('"')))
     return lines.map(({ line, text }) => {
@@ -155,7 +156,7 @@ function splitLines(lines: readonly Line[], separator: string, maxRows = -1): Te
   const rows: TextRow[] = [];
   let next = 0;
   const addRow = (fields: string[], { lines: count }: { lines: number }): undefined => {
-    const { line, text } = lines[next] as Line;
+    const { line, text } = lines[next] as TextLine;
     rows.push({ line, text: text.trim(), separator, fields: fields.map((field) => field.trim()) });
     next = count;
   };
@@ -164,7 +165,7 @@ function splitLines(lines: readonly Line[], separator: string, maxRows = -1): Te
     parse(input, { ...options, delimiter: separator, record_delimiter: '\n', on_record: addRow });
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
-    throw rowError(lines[next] as Line, 'has an unterminated quote, or extra text after a closing quote');
+    throw rowError(lines[next] as TextLine, 'has an unterminated quote, or extra text after a closing quote');
   }
   return rows;
 }
@@ -288,7 +289,7 @@ export function atLine(line: number | (() => number), read: () => void): void {
 }
 
 /** Creates an INVALID_REQUEST error that quotes a row, followed by the problem. */
-export function rowError({ line, text }: Line, problem: string): PeersterError {
+export function rowError({ line, text }: TextLine, problem: string): PeersterError {
   return lineError(line, `${quoteInput(text)} ${problem}`);
 }
 

@@ -11,7 +11,6 @@ import {
   dataLines,
   findColumn,
   isNumber,
-  type Line,
   lineError,
   MAX_TITLE_ROWS,
   parseNumberField,
@@ -19,6 +18,7 @@ import {
   rowError,
   skipTitle,
   splitWords,
+  type TextLine,
   type TextRow,
   type TraceTimeOrigin,
   trimTable,
@@ -27,7 +27,7 @@ import {
 import { checkTraceFormat } from './unsupported-formats.js';
 
 /** A line of a trace file with its parsed time, in milliseconds. */
-type TimedLine = Line & { readonly at: number };
+type TimedLine = TextLine & { readonly at: number };
 
 /**
  * Smallest time, in milliseconds, that is interpreted as a Unix timestamp instead of an offset from the start of the
@@ -239,12 +239,12 @@ function readTime(row: TextRow, column: number, unit: string | undefined, advice
 }
 
 /** Yields the lines that are not blank or comments. Unlike in a table, a line of tabs is blank too. */
-export function* filledLines(text: string): Generator<Line> {
+export function* filledLines(text: string): Generator<TextLine> {
   for (const line of dataLines(text)) if (line.text.trim() !== '') yield line;
 }
 
 /** Calls `read` with each line that is not blank or a comment. Errors get the line number. */
-export function forEachLine(text: string, read: (line: Line) => void): void {
+export function forEachLine(text: string, read: (line: TextLine) => void): void {
   for (const line of filledLines(text)) atLine(line.line, () => read(line));
 }
 
