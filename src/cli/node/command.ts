@@ -15,7 +15,6 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { checkDrainReport } from '../../node/control/drain-report.js';
 import { createEventLogger, loggedEventKinds } from '../../node/logging/event-logger.js';
 import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
-import { logOutages, logReadiness } from '../../node/logging/lifecycle-logger.js';
 import { LineFormatter, PRINTED_EVENT_KINDS } from '../../node/logging/line-formatter.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
 import { Logger } from '../../node/logging/logger.js';
@@ -38,6 +37,7 @@ import { exitStatusOf } from '../run-command.js';
 import { Daemon, type LogFormatter } from '../serving/daemon.js';
 import { findWebUiFile } from '../serving/web-files.js';
 import { createNodeParser, type NodeArguments, type NodeOutputFormat, parseNodeArguments } from './flags.js';
+import { logOutages, logReadiness } from './lifecycle-logger.js';
 import { formatRestartFlags } from './restart-flags.js';
 import { warmUp } from './warm-up.js';
 

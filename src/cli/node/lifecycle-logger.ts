@@ -1,10 +1,10 @@
 // The few info lines that a running node logs by default: its readiness, and the members that fail or return.
 
 import type { MemberChangeReason } from '../../core/protocol/member.js';
-import type { NodeControl } from '../control/node-control.js';
-import { findReadinessProblem } from '../control/readiness.js';
-import type { Logger } from './logger.js';
-import { MemberLogger } from './member-logger.js';
+import type { NodeControl } from '../../node/control/node-control.js';
+import { findReadinessProblem } from '../../node/control/readiness.js';
+import type { Logger } from '../../node/logging/logger.js';
+import { MemberLogger } from '../../node/logging/member-logger.js';
 
 const OUTAGE_REASONS: readonly MemberChangeReason[] = ['unreachable', 'recovered', 'restarted'];
 /** Maximum number of members per interval that get a line of their own. A summary counts the others. */
