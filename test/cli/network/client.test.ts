@@ -211,13 +211,15 @@ describe('network server commands', () => {
     expect(JSON.parse(await outputOf('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
   });
 
-  test('messages --kind private shows the destination of each private message', async () => {
+  test('messages --kind private shows the destination and the status, which give-up changes', async () => {
     await outputOf('create', '--topology', 'line', '--nodes', '2');
     const to = await run('send', '--to', 'n2', 'psst', '--node', 'n1');
     expect([to.status, (await run('messages', '--kind', 'private', '--node', 'n1')).stdout]).toEqual([
       0,
-      expect.stringMatching(/ TO .*\n.* n1 +n2 +- +psst\n$/),
+      expect.stringMatching(/ TO .* STATUS .*\n.* n1 +n2 +- +pending +psst\n$/),
     ]);
+    expect((await run('give-up', 'n2', '--node', 'n1')).stdout).toBe('gave up 1 private message to n2\n');
+    expect((await run('messages', '--node', 'n1')).stdout).toMatch(/ given-up +psst\n$/);
   });
 
   test('a private message is sent as soon as its route is found, and peers shows network time', async () => {

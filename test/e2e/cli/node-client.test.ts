@@ -93,7 +93,7 @@ describe('node client commands', () => {
       await runCommand('messages', '--kind', 'private', ...atBob),
     ];
     expect(received.lines[1]).toMatch(new RegExp(`^1 +[\\d:.]+ +bob +alice +${bob.info.gossipAddress} +only for you$`));
-    expect(outgoing.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +only for you$/);
+    expect(outgoing.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +(pending|acknowledged) +only for you$/);
     // Each command looks for a route until its timeout.
     const [lost, lenient] = await Promise.all([
       runCommand('send', '--to', 'absent', 'hello?', ...at),
