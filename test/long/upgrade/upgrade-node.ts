@@ -19,7 +19,7 @@ import type {
 const PUBLISH_INTERVAL_MS = 5;
 
 /** Pause between a node's private messages to one destination. */
-const PRIVATE_INTERVAL_MS = 25;
+const PRIVATE_INTERVAL_MS = 100;
 
 /** Start of the text of the private messages that the nodes send throughout. */
 export const FLOW_PREFIX = 'flow ';
