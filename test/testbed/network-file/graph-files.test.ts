@@ -413,6 +413,11 @@ graph [
     });
   });
 
+  test('a GML node is named after its ID if its label has a wildcard', () => {
+    const text = 'graph [ node [ id 0 label "?" ] node [ id 1 label "Bern" ] edge [ source 0 target 1 ] ]';
+    expect(read(text)).toMatchObject({ names: ['0', 'Bern'] });
+  });
+
   test('GML nodes are named after their IDs if labels would collide with the IDs of other nodes', () => {
     const node = (id: number) => `node [ id ${id} label "${id + 1}" ]`;
     expect(read(`graph [ ${node(0)} ${node(1)} ${node(2)} edge [ source 0 target 1 ] ]`)).toMatchObject({
