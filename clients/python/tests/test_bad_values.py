@@ -53,7 +53,7 @@ CASES: list[tuple[str, str, list[Any]]] = [
     ("node.join('virtual:1', timeout=x)", "timeout", BAD_DURATIONS),
     ("node.members(tags={'a': x})", "tags", BAD_STRINGS),
     ("node.update_tags({'a': 'b', 'c': x})", "tags", BAD_STRINGS),
-    ("node.give_up(x)", "destination", [SURROGATE, 5]),
+    ("node.give_up(x)", "node", [SURROGATE, 5]),
     ("node.force_leave(x)", "name", BAD_STRINGS),
     ("node.share(x)", "{x}", [*BAD_PATHS, "directory"]),
     ("node.share(x, 'name')", "content", [5, None, io.BytesIO(b"a")]),
