@@ -75,7 +75,7 @@ test('a search finds old and new messages of the selected conversation', async (
   await pair.call('n1', 'BatchSendMessages', { texts: ['dinner', 'lunch again'] });
   await expect.poll(() => readRows(page), PATIENT).toEqual([`(see ${link})`, 'lunch again']);
   await page.getByRole('button', { name: 'n2', exact: true }).click();
-  await expect.poll(() => readRows(page), PATIENT).toEqual(['secret lunch']);
+  await expect.poll(() => readRows(page), PATIENT).toEqual(['secret lunch: Sent, not acknowledged yet']);
   await search.fill('tea');
   await page.getByText('No matching messages').waitFor();
   await submit(page, 'coffee');

@@ -163,7 +163,7 @@ describe('bursts of private messages', () => {
     expect(network.countSent(2)).toBe(300);
   });
 
-  test('a message that its path cannot carry blocks no other, and arrives when the path can carry it', () => {
+  test('a message that its path cannot carry holds up the next one, and both arrive when the path can carry it', () => {
     const network = new Network(['01']);
     let maxBytes = 500;
     network.rules.add((_from, _to, bytes) => (bytes > maxBytes ? DROP : PASS));
@@ -172,9 +172,10 @@ describe('bursts of private messages', () => {
     expect(network.repairs).toContain('parked');
     network.at(0).command(({ services }) => services.sendPrivate('small', network.at(1).node.context.name));
     network.run(5_000);
-    expect(network.at(1).texts()).toContain('small');
+    expect(network.at(1).texts()).not.toContain('small');
     maxBytes = Number.POSITIVE_INFINITY;
     network.run(45_000);
+    expect(network.at(1).texts().at(-1)).toBe('small');
     expect(network.at(0).node.unconfirmedPrivateMessages.destinations).toEqual([]);
   });
 });
