@@ -109,7 +109,7 @@ async function sign(
     ...content,
     serialNumber,
     // The browser's type, which the pages' type check uses here, lacks the newest key usages.
-    signingKey: signingKey as x509.X509CertificateCreateWithKeyParams['signingKey'],
+    signingKey: signingKey as typeof signingKey & { usages: 'sign'[] },
     signingAlgorithm: algorithm,
   });
   return `${certificate.toString('pem')}\n`;

@@ -56,7 +56,10 @@ export interface StrategyError {
  * A message from the worker to the editor: a heartbeat, the final result or an error. A heartbeat is the number of
  * strategies that have finished. `setup` means that the custom strategy does not run until the next heartbeat.
  */
-export type EvaluationMessage = number | 'setup' | StrategyEvaluation | StrategyError;
+export type EvaluationMessage = EvaluationOutcome | 'setup';
+
+/** The number of finished runs, the result, or the error of an evaluation. */
+export type EvaluationOutcome = number | StrategyEvaluation | StrategyError;
 
 /**
  * Waits for a challenge from the editor, evaluates the strategy and replies with heartbeats and a result.

@@ -12,7 +12,7 @@ import { Badge, Card, EmptyState, LoadingState, Stat } from '../ui/components.js
 import { CopyButton, Details, Table } from '../ui/controls.js';
 import { asSentence } from '../ui/text.js';
 import { type Challenge, packetsPerMessage } from './challenges.js';
-import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './evaluate.js';
+import type { EvaluationOutcome, StrategyError, StrategyEvaluation } from './evaluate.js';
 
 /** Names of the compared strategies, in the order of `StrategyEvaluation.reports`. */
 const STRATEGY_NAMES = ['yours', 'tree', 'mongering'];
@@ -20,7 +20,7 @@ const STRATEGY_NAMES = ['yours', 'tree', 'mongering'];
 interface ResultsProps {
   readonly challenge: Challenge;
   /** The state of the latest run, or undefined if the challenge has not been run. */
-  readonly outcome: EvaluationMessage | undefined;
+  readonly outcome: EvaluationOutcome | undefined;
   /** Whether the code has changed since the run. */
   readonly isOutdated: boolean;
   /** URL that loads the code and the challenge of the run. Undefined until the run has finished. */

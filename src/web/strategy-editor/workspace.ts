@@ -5,7 +5,7 @@ import { decodeReplay, encodeReplay } from '../network/replay.js';
 import { STRATEGY_FRAGMENT } from '../route.js';
 import { CHALLENGES, type Challenge } from './challenges.js';
 import { deleteDraft, FIRST_DRAFT, listDrafts, readDraft, saveEdit } from './drafts.js';
-import type { EvaluationMessage, StrategyError } from './evaluate.js';
+import type { EvaluationOutcome, StrategyError } from './evaluate.js';
 import { evaluateInSandbox } from './sandbox.js';
 
 /** The initial strategy in the editor. It forwards each rumor to one neighbor and does not reach every node. */
@@ -23,7 +23,7 @@ type Notice = { readonly kind: 'shared' } | { readonly kind: 'copied'; readonly 
 interface Run {
   readonly source: string;
   readonly challenge: Challenge;
-  readonly outcome: EvaluationMessage;
+  readonly outcome: EvaluationOutcome;
   readonly url?: string;
 }
 
@@ -46,7 +46,7 @@ export class Workspace {
   }
 
   /** The progress or result of the latest run, or undefined if that run was for another challenge. */
-  get outcome(): EvaluationMessage | undefined {
+  get outcome(): EvaluationOutcome | undefined {
     return this.latest.value?.challenge === this.challenge ? this.latest.value.outcome : undefined;
   }
 
@@ -119,7 +119,7 @@ export class Workspace {
     const { signal: stopped } = (this.stop = new AbortController());
     const source = this.source.value;
     const origin = location.hash;
-    const show = (outcome: EvaluationMessage): void => void (this.latest.value = { source, challenge, outcome });
+    const show = (outcome: EvaluationOutcome): void => void (this.latest.value = { source, challenge, outcome });
     this.goal.value = challenge.name;
     show(0);
     const dispose = effect(() => {
