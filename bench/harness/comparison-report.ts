@@ -43,7 +43,7 @@ export function formatReadmeResults(results: Results): string {
     const range = `${figure(ratio, 2, 'min')} to ${figure(ratio, 2, 'max')}`;
     return [label, `${figure(ratio, 2)}× (${range})`, `${figure(`memory.${setup}`, 2)} MB`];
   });
-  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes about ${figure('total.warm-emulated', 1)} ms. The fixture emulates the nodes and the crash in one process ([all benchmarks](docs/studies/benchmarks.md)).
+  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes ${figure('total.warm-emulated', 2)} ms after the first test of a run. The fixture emulates the nodes and the crash in one process ([all benchmarks](docs/studies/benchmarks.md)).
 
 ${formatMarkdownTable([`Median (range) of ${repetitions} rounds`, 'Time ÷ five core NATS processes', 'Memory'], rows)}`;
 }
