@@ -191,9 +191,11 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
   }
 
   sendDirectly(packet: Packet, to: Peer): void {
-    // A route can still lead to a departed peer. Only a Status can name its recipient, so a ping replaces any other
-    // packet, which counts as lost. The packet would otherwise introduce this node to a new owner of the address.
-    if (this.peers.departedNameOf(to) !== undefined && !isStatusPacket(packet) && !isMemberLinkPacket(packet))
+    // A route can still lead to a stopped peer. Only a Status can name its recipient, so a ping replaces any other
+    // packet, which counts as lost. The packet would otherwise introduce this node to a new owner of the address. A peer that
+    // is merely silent gets the packet, because only the direction from that peer may have failed.
+    const isStopped = this.peers.departedNameOf(to) !== undefined && this.peers.hasStopped(to);
+    if (isStopped && !isStatusPacket(packet) && !isMemberLinkPacket(packet))
       return void this.send({ kind: 'poll', status: this.vector.withEntries([]) }, to);
     // Only tests have an auditor. A closure that captured `packet` and `to` would make V8 allocate on every send, even
     // without an auditor. `bind` allocates only if the call happens.

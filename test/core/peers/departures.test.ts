@@ -8,6 +8,7 @@ import type { Peer } from '../../../src/core/protocol/peer.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';
 import { emulateEncryption } from '../../../src/testbed/engines/emulated/emulated-cipher.js';
+import { DROP, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { cut } from '../../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
 import { FakeDurableLog } from '../fake-durable-log.js';
@@ -272,6 +273,21 @@ describe('a hub with discovered peers', () => {
     const other = network.spawn({ name: 'other', index: 1, start: 1 });
     network.run(MINUTE_MS);
     expect(other.node.listPeers()).toEqual([]);
+  });
+
+  test('sends best-effort messages to a peer that is silent but has not stopped', () => {
+    const { network, hub, leaves } = openStar(1);
+    const [leaf] = leaves as [MemoryNode];
+    leaf.publish('route');
+    network.run(1_000);
+    network.rules.add((from) => (from === leaf.address.index ? DROP : PASS));
+    let received = 0;
+    leaf.onEvent = ({ kind }) => void (received += kind === 'private' ? 1 : 0);
+    for (let count = 0; count < 40; count++) {
+      hub.command(({ services }) => services.sendBestEffort('beat', 'leaf0'));
+      network.run(1_000);
+    }
+    expect(received).toBe(40);
   });
 
   test('delivers a private message to a stopped peer that has restarted without its peers', () => {
