@@ -64,7 +64,8 @@ function chooseReader(text: string): Reader {
   const [first, second] = [wordsOf(one?.text ?? ''), wordsOf(two?.text ?? '')];
   if (!first.every(isNumber)) return readTable;
   if (BONN_MOTION_3D.test(text)) return readBonnMotion;
-  const isOneRow = second.length === 4 || second.length === 5 || !second.every(isNumber);
+  // A row has a height only if the header has its bounds. Otherwise, five numbers are a truncated BonnMotion line.
+  const isOneRow = second.length === 4 || (second.length === 5 && first.length === 8) || !second.every(isNumber);
   if ((first.length === 6 || first.length === 8) && two !== undefined && isOneRow) return readOne;
   return first.length % 3 === 0 || first.length > 8 ? readBonnMotion : readTable;
 }

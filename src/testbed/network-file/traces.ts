@@ -263,7 +263,7 @@ export function toNumber(word: string | undefined, name: string): number {
 export function secondsToMs(word: string | undefined): number {
   const microseconds = Math.round(toNumber(word, 'time') * 1e6);
   if (microseconds >= 0 && Number.isSafeInteger(microseconds)) return microseconds / 1_000;
-  throw invalidRequest(`invalid time ${word}: must be a non-negative number of seconds`);
+  throw invalidRequest(`invalid time ${word}: must be a non-negative number of seconds below 9 billion`);
 }
 
 const CHURN_TABLE = {

@@ -92,6 +92,10 @@ describe('parsePositionTrace', () => {
   const at = (time: number, command: string) => `$ns_ at ${time} "$node_(0) ${command}"\n`;
   const START = '$node_(0) set X_ 0\n$node_(0) set Y_ 0\n';
 
+  test('a truncated BonnMotion file whose first line has six numbers is not taken for a file of the ONE', () => {
+    expect(() => parsePositionTrace('0 0 0 20 0 0\n0 300 0 20 50')).toThrow(/line 2: .*ends within a waypoint/);
+  });
+
   test('a later setdest interrupts an earlier one, wherever it is in the file', () => {
     const trace = at(5, 'setdest 40 30 10') + at(1, 'setdest 100 0 10') + START;
     expect(follow(trace, 0, 3, 5, 6.5, 60)).toEqual(['0,0', '20,0', '40,0', '40,15', '40,30']);
