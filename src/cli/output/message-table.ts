@@ -50,6 +50,7 @@ export async function printMessageTable(
       isPrivate ? 'TO' : 'ID',
       'FROM',
       ...(hasTopics ? ['TOPIC'] : []),
+      ...(hasStatuses && !isPrivate ? ['TO'] : []),
       ...(hasStatuses ? ['STATUS'] : []),
       'TEXT',
     ]);
@@ -60,6 +61,7 @@ export async function printMessageTable(
       isPrivate ? message.destination : String(message.id || '-'),
       message.receivedFrom || '-',
       ...(hasTopics ? [message.topic || '-'] : []),
+      ...(hasStatuses && !isPrivate ? [message.destination || '-'] : []),
       ...(hasStatuses ? [STATUS_LABELS[message.sendStatus ?? SendStatus.SEND_STATUS_UNSPECIFIED] ?? '-'] : []),
       formatText(message),
     ]);

@@ -219,7 +219,7 @@ describe('network server commands', () => {
       expect.stringMatching(/ TO .* STATUS .*\n.* n1 +n2 +- +pending +psst\n$/),
     ]);
     expect((await run('give-up', 'n2', '--node', 'n1')).stdout).toBe('gave up 1 private message to n2\n');
-    expect((await run('messages', '--node', 'n1')).stdout).toMatch(/ given-up +psst\n$/);
+    expect((await run('messages', '--node', 'n1')).stdout).toMatch(/ n2 +given-up +psst\n$/);
   });
 
   test('a private message is sent as soon as its route is found, and peers shows network time', async () => {
