@@ -96,7 +96,8 @@ Runs and controls nodes that gossip over UDP and serve a gRPC API.
 
 ${formatCommandGroups()}
 
-The network, conform and grade commands are experimental (see docs/reference/compatibility.md).
+The network, conform and grade commands are experimental (see
+docs/reference/compatibility.md).
 
 Environment variables:
   PEERSTER_ADDRESS  address of the node or network server to connect to

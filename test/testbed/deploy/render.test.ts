@@ -128,7 +128,7 @@ test.each([renderCompose, renderPodman])(
 );
 
 test('renderPodman quotes node names that have a special meaning in YAML 1.1 or 1.2', () => {
-  const names = ['yes', 'null', '1e3', '12:30', '<<', '=', '~', '*a', 'a: b', '$1', '?'];
+  const names = ['yes', 'null', '1e3', '12:30', '<<', '=', '~', '&a', 'a: b', '$1', '!a'];
   const network = renderPodman(scenarioOf(`nodes: ${JSON.stringify(names)}\ntopology: ring\n`), OPTIONS);
   expect(documentsOf(network).map(({ spec }) => spec.containers[0].env[0]?.value)).toEqual(names);
   for (const text of [network.files['pods.yaml'], network.files['nodes.yaml']]) {

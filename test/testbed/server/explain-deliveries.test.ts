@@ -160,7 +160,7 @@ test('the error of a download reports where the replies were lost', async () => 
   const metahash = await share();
   await dropFrom('n3', 'n2');
   await expect(download(metahash)).rejects.toThrow(
-    'the missing blocks; download of "a.txt" by n1 from n4 is incomplete: the reply was lost because the link from n3 to n2 was down (fault cut); path: n1 -> n2 -> n3 -> n4 -> n3',
+    'if it lacks the file; download of "a.txt" by n1 from n4 is incomplete: the reply was lost because the link from n3 to n2 was down (fault cut); path: n1 -> n2 -> n3 -> n4 -> n3',
   );
 });
 

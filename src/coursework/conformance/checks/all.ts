@@ -58,7 +58,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the requirement applies only to reference nodes and to nodes that support them': 'D2 D3 D4 D5 D6 D7 R7',
   'the requirement is specific to this implementation; W5 and W6 cover the encoding': 'X1',
   'the requirement is specific to this implementation':
-    'X6 X7 X9 X11 X12 X13 X14 X18 X21 X22 X23 X24 X25 X26 X27 X28 X29 X30 X31 U1 U2 U3 U4 U5 U6 U7 R13 R14 R15 R16 R17 R18 R19 R20 R21 R22 M9 M10 M11 M12 P9 F12 F13 F16 F17 F18 Q12 Q14 Q15 Q16 Q18 Q19',
+    'X6 X7 X9 X11 X12 X13 X14 X18 X21 X22 X23 X24 X25 X26 X27 X28 X29 X30 X31 U1 U2 U3 U4 U5 U6 U7 R13 R14 R15 R16 R17 R18 R19 R20 R21 R22 M9 M10 M11 M12 M13 M14 P9 F12 F13 F16 F17 F18 Q12 Q14 Q15 Q16 Q18 Q19',
   'the requirement does not apply in the course mode':
     'N1 N2 N3 N4 N5 N6 N7 N8 N9 N10 N11 T1 T2 T3 T4 T5 T6 T7 T8 T9 T10 T11 T12 T13 T14 T15 T16 T17 T18 T19 P10 P11 P12 P13 R23 R24 R25 R26 R27 Q20',
   'the requirement applies only to links between members': 'J1 J2 J3 J4 J5 J6 J7 J8 J9 J10 J11 J12 J13 J14 J15 J16',
