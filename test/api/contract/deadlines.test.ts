@@ -92,7 +92,7 @@ const CONDITIONS: readonly Condition[] = [
       nodes.forEach(publish);
     },
     // Nothing interrupts the write of a change that the node has accepted.
-    exempt: ['SendMessage', 'BatchSendMessages', 'AddPeer', 'RemovePeer', 'Shutdown'],
+    exempt: ['SendMessage', 'BatchSendMessages', 'GiveUpMessages', 'AddPeer', 'RemovePeer', 'Shutdown'],
   },
 ];
 

@@ -134,7 +134,7 @@ test('renderPodman quotes node names that have a special meaning in YAML 1.1 or 
   for (const text of [network.files['pods.yaml'], network.files['nodes.yaml']]) {
     expect(text).toMatch(/: "<<"\n/);
     expect(text).toMatch(/: "="\n/);
-    expect(text).toMatch(/: "\?"\n/);
+    expect(text).toMatch(/: "!a"\n/);
     expect(text).toMatch(/: "12:30"\n/);
   }
 });

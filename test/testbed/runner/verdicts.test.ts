@@ -156,7 +156,10 @@ const SEQUELS: Record<TimelineAction['do'] | keyof typeof CHURN_KINDS | EndCondi
     call: (hosted) => commands.removeLinks(hosted, [NetworkLink.create({ a: 'n1', b: 'n2' })]),
   },
   fault: { actions: ['loss: 10%, for: 2 s'], call: ({ faults }) => faults.add([LOSS]) },
-  heal: { actions: ['loss: 10%, id: loss', 'heal: loss'], call: ({ faults }) => faults.heal(faults.add([LOSS])) },
+  heal: {
+    actions: ['loss: 10%, id: loss', 'heal: loss'],
+    call: (hosted) => hosted.execute({ do: 'heal', ids: hosted.faults.add([LOSS]) }),
+  },
   publish: { actions: ['publish: { from: n1, text: more }'] },
   sessions: churn('sessions: { uptime: 1 s, downtime: 1 s }, memory: lost'),
   crashes: churn('crashes: { every: 500 ms, downtime: 1 s }, memory: lost'),
