@@ -5,6 +5,9 @@ timezone-aware datetimes in UTC, and a version vector maps each origin to the hi
 rumor. Its keys are node names, or ``name@epoch`` if a name has several epochs.
 """
 
+# A dataclass would evaluate its annotations at once, and so keep freezegun's fake `datetime` if the clock is frozen then.
+from __future__ import annotations
+
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 

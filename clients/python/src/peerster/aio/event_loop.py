@@ -20,7 +20,6 @@ from logging import LogRecord
 from random import Random
 from types import MappingProxyType, TracebackType
 from typing import Any, overload
-from weakref import WeakMethod
 
 import grpc
 from google.protobuf.message_factory import GetMessageClass
@@ -777,7 +776,7 @@ class EventLoop:
             if response.opened.HasField("virtual_start_time"):
                 self._virtual_start = response.opened.virtual_start_time.ToNanoseconds()
             self._observe(response.state)
-            state_listeners.add(WeakMethod(self._observe, state_listeners.discard))
+            state_listeners.add(self)
             for timer in self._new_timers:  # With asyncio, timers can be created before the clock is known.
                 timer.due_time.FromNanoseconds(timer.due_time.ToNanoseconds() + self._known_time)
         return self._source

@@ -8,7 +8,7 @@ from contextvars import ContextVar
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, cast
 from urllib.parse import quote
-from weakref import WeakMethod
+from weakref import WeakSet
 
 import grpc
 
@@ -53,10 +53,14 @@ class Handler(Protocol):
         """Prepares a call over the loop's stream."""
 
 
+class StateListener(Protocol):
+    def _observe(self, state: NetworkState) -> None: ...
+
+
 current_handler: ContextVar[Handler | None] = ContextVar("current_handler", default=None)
 current_flush: ContextVar[Callable[[], Result[None]] | None] = ContextVar("current_flush", default=None)
 """During a run of an event loop, sends what its handlers have done, so that a call outside its stream comes later."""
-state_listeners: set[WeakMethod[Callable[[NetworkState], None]]] = set()
+state_listeners: WeakSet[StateListener] = WeakSet()
 """The open event loops, which must learn when another call has moved a clock or changed a node."""
 
 
@@ -178,9 +182,8 @@ def _report_state(trailers: Any) -> None:
     for key, value in trailers or ():
         if key == _STATE_TRAILER_KEY:
             state = NetworkState.FromString(value)
-            for reference in list(state_listeners):
-                if listener := reference():
-                    listener(state)
+            for listener in state_listeners:
+                listener._observe(state)
 
 
 class _ListRequest(Protocol):
