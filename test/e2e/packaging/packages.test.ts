@@ -242,12 +242,11 @@ test.concurrent('the documented Vitest examples pass, and a failing test prints 
     '--root',
     outside,
     '--reporter=json',
+    `--outputFile=${join(outside, 'report.json')}`,
     '--testTimeout=60000',
   ];
-  const { stdout } = await run('node', argv, { env: { ...process.env, VITEST: '' } }).catch(
-    (error: { stdout: string }) => error,
-  );
-  const { testResults } = JSON.parse(stdout) as {
+  await expect(run('node', argv, { env: { ...process.env, VITEST: '' } })).rejects.toMatchObject({ code: 1 });
+  const { testResults } = JSON.parse(readFileSync(join(outside, 'report.json'), 'utf8')) as {
     testResults: { assertionResults: { status: string; failureMessages: string[] }[] }[];
   };
   const results = testResults.flatMap(({ assertionResults }) => assertionResults);

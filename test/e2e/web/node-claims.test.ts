@@ -130,5 +130,5 @@ test('a click on a search result shows it in context, and another conversation e
   await search.fill('number 7.');
   await expect.poll(() => readRows(page)).toEqual(['number 7.']);
   await page.getByRole('button', { name: 'n2', exact: true }).click();
-  await expect.poll(() => readRows(page)).toEqual(['secret']);
+  await expect.poll(() => readRows(page)).toEqual(['secret: Sent, not acknowledged yet']);
 });
