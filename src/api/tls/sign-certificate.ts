@@ -96,20 +96,20 @@ async function sign(
   content: Omit<x509.X509CertificateCreateWithKeyParams, 'signingKey'>,
 ): Promise<string> {
   const algorithm = algorithmOf(key);
-  const signingKey = await webcrypto.subtle.importKey(
+  // The browser's type of a key, which the pages' type check uses here, lacks the newest usages that Node.js has.
+  const signingKey = (await webcrypto.subtle.importKey(
     'pkcs8',
     key.export({ type: 'pkcs8', format: 'der' }),
     algorithm,
     false,
     ['sign'],
-  );
+  )) as webcrypto.CryptoKey & { usages: 'sign'[] };
   // The leading byte keeps the serial number positive, as RFC 5280 requires.
   const serialNumber = `01${randomBytes(15).toString('hex')}`;
   const certificate = await x509.X509CertificateGenerator.create({
     ...content,
     serialNumber,
-    // The browser's type, which the pages' type check uses here, lacks the newest key usages.
-    signingKey: signingKey as typeof signingKey & { usages: 'sign'[] },
+    signingKey,
     signingAlgorithm: algorithm,
   });
   return `${certificate.toString('pem')}\n`;

@@ -28,16 +28,20 @@ export function findMirrorSettings(command: string): MirrorSettings {
   // The command also contains names that the submission has chosen, but those are quoted or contain no spaces.
   const tool = /(?:-m|&&) (pip|npm|cargo) /.exec(command.replaceAll(/\\'|'[^']*'/g, ''))?.[1];
   if (tool === undefined) return { env: {}, readable: [] };
-  return cache.getOrInsertComputed(tool, () => {
-    const readable: string[] = [];
-    const mount: Mount = (value) => {
-      const [, scheme = '', path = ''] = /^(file:\/\/)?(.*)/.exec(value) ?? [];
-      if (!isAbsolute(path) || !existsSync(path)) return value;
-      readable.push(realpathSync(path));
-      return scheme + realpathSync(path);
-    };
-    return { env: READERS[tool as keyof typeof READERS](mount), readable };
-  });
+  const settings = cache.get(tool) ?? readMirrorSettings(tool);
+  cache.set(tool, settings);
+  return settings;
+}
+
+function readMirrorSettings(tool: string): MirrorSettings {
+  const readable: string[] = [];
+  const mount: Mount = (value) => {
+    const [, scheme = '', path = ''] = /^(file:\/\/)?(.*)/.exec(value) ?? [];
+    if (!isAbsolute(path) || !existsSync(path)) return value;
+    readable.push(realpathSync(path));
+    return scheme + realpathSync(path);
+  };
+  return { env: READERS[tool as keyof typeof READERS](mount), readable };
 }
 
 /** Prints the options of `pip install`. `pip config list` does not show which file's value takes precedence. */
