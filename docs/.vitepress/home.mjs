@@ -37,7 +37,7 @@ const HOME = {
     {
       title: 'Drive nodes from your tests',
       details: 'Start nodes, add peers, send messages and watch them arrive from Python, Go or TypeScript.',
-      link: '/getting-started/harness-python',
+      link: '/getting-started/harness',
     },
     {
       title: 'Reproduce failures',

@@ -10,7 +10,7 @@ const inDirectory = (directory, names) => names.split(/\s+/).map((name) => `${di
 const SECTIONS = {
   'Getting started': inDirectory(
     'getting-started',
-    'installation quickstart playground choose harness-python harness-go harness-typescript test-a-service test-an-application',
+    'installation quickstart playground choose harness test-a-service test-an-application',
   ),
   'Run nodes': inDirectory(
     'guides',

@@ -26,8 +26,8 @@ export function codeBlocksIn(language: string): readonly CodeBlock[] {
         return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: block };
       },
     );
-    // The code blocks in a harness tutorial form a single file, so they are concatenated.
-    if (!page.startsWith('docs/getting-started/harness-') || language === 'sh') return blocks;
+    // The harness tutorial's code blocks in one language form a single file, so they are concatenated.
+    if (page !== 'docs/getting-started/harness.md' || language === 'sh') return blocks;
     return blocks.slice(0, 1).map((first) => ({ ...first, text: blocks.map((block) => block.text).join('\n') }));
   });
 }

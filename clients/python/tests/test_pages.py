@@ -29,7 +29,7 @@ def code_blocks(page: Path) -> list[str]:
     # test_counter_tutorial.py and test_service_tutorial.py follow these tutorials.
     if page.name in ("test-an-application.md", "test-a-service.md"):
         return []
-    if page.name == "harness-python.md":  # The tutorial's blocks are parts of one file.
+    if page.name == "harness.md":  # The tutorial's blocks are parts of one file.
         return ["\n\n".join(CODE_BLOCK.findall(text))]
     return ["\n" * text.count("\n", 0, block.start(1)) + block[1] for block in CODE_BLOCK.finditer(text)]
 

@@ -224,24 +224,26 @@ ln -s ../vitest/vitest.mjs node_modules/.bin/vitest
 echo 'export default { resolve: { preserveSymlinks: true }, test: { testTimeout: 60000 } };' >vitest.config.mjs
 `;
 
-describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
+describe.concurrent('harness tutorial', { timeout: TIMEOUT_MS }, () => {
   for (const { language, fence, tools, passed } of [
-    { language: 'python', fence: 'python', tools: requires('python', 'make'), passed: /7 passed/ },
-    { language: 'go', fence: 'go', tools: requires('go', 'make'), passed: /^PASS$/m },
-    { language: 'typescript', fence: 'ts', tools: {}, passed: /7 passed/ },
+    { language: 'Python', fence: 'python', tools: requires('python', 'make'), passed: /7 passed/ },
+    { language: 'Go', fence: 'go', tools: requires('go', 'make'), passed: /^PASS$/m },
+    { language: 'TypeScript', fence: 'ts', tools: {}, passed: /7 passed/ },
   ]) {
     test(
-      `the ${language} tutorial's tests pass, and the documented seed reproduces the tutorial's example failure`,
+      `the ${language} tests pass, and the documented seed reproduces the example failure`,
       tools,
       async ({ expect }) => {
-        const page = readPage(`getting-started/harness-${language}`);
+        const page = readPage('getting-started/harness');
         const [steps = '', replay = ''] = page.split(/^## (?:Replay|Watch a test) .*$/m);
-        const project = `harness-${language}`;
+        const project = `harness-${fence}`;
         mkdirSync(join(directory.path, project));
         const follow = async (part: string) => {
-          const [, fileName = ''] = /^Create `(.+)`:$/m.exec(part) ?? [];
+          const row = new RegExp(`^\\| ${language} \\| \`(.+)\` \\| \`(.+)\` \\|$`, 'm');
+          const [, fileName = '', command = ''] = row.exec(part) ?? [];
           directory.write(join(project, fileName), joinBlocks(part, fence));
-          const commands = joinBlocks(part, 'sh').replace(/^(?:npm .*\n)+/m, () => LINK_PACKAGES);
+          const installation = part.split(/^For /m).find((text) => text.startsWith(language)) ?? '';
+          const commands = joinBlocks(installation, 'sh').replace(/^(?:npm .*\n)+/m, () => LINK_PACKAGES) + command;
           return runShell(
             join(directory.path, project),
             `set -e; export NO_COLOR=1\n${await shareVirtualEnv(commands)}`,
