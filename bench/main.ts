@@ -1,7 +1,7 @@
 // Entry point of `make bench` and `make bench-check`. run.mjs bundles and starts this file.
 //
 // `make bench` runs the selected measurements, saves the results, and regenerates the benchmark page and the README's
-// table. It saves nothing if --only names single jobs or --reps lowers the number of rounds. `make bench-check` runs the
+// figures. It saves nothing if --only names single jobs or --reps lowers the number of rounds. `make bench-check` runs the
 // duet and the jobs that have guards, writes nothing, and fails if a guard is missed.
 
 import { parseArgs } from 'node:util';

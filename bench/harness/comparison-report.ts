@@ -6,46 +6,41 @@ import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js'
 import { color } from '../../src/testbed/report/charts/theme.js';
 import { formatNumber } from '../../src/text/format.js';
 import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-driver.js';
-import { FAILURE_METRICS, SCENARIOS } from '../measurements/failures.js';
+import { FAILURE_METRICS, failures, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
-import { NEW_CLUSTER_METRICS, NEW_CLUSTER_SYSTEMS } from '../measurements/new-cluster.js';
+import { NEW_CLUSTER_METRICS, NEW_CLUSTER_SYSTEMS, newCluster } from '../measurements/new-cluster.js';
 import { WHOLE_TEST_METRICS, WHOLE_TEST_SETUPS, wholeTest } from '../measurements/whole-test.js';
 import type { Distribution } from './distribution.js';
+import type { Measurement } from './measurement.js';
 import type { Results } from './results.js';
 
 export const FAILURE_CHART_TITLE = "Messages delivered when Peerster's relay or JetStream's leader is killed";
 /** Time at which the killed server restarts. Equals `faultDuration` in bench/comparison/faults.go. */
 const RESTART_SECONDS = 10;
 const CHART_END_SECONDS = 13;
-const README_SETUPS = {
-  'warm-emulated': 'Default fixture',
-  'first-emulated': 'Default fixture, first test',
-  peerster: 'Five Peerster processes',
-  jetstream: 'Five NATS JetStream processes',
-};
 
 /** Matches the rows that have no winner, because the two values come with different guarantees. */
 const INCOMPARABLE_ROWS = /^failures\.(freeze-local\.|freeze\.(pause|longest-pause|failed))/;
 
-/** Returns the text of the README's section "Speed". Throws if a figure is missing or comes from too few rounds. */
+/** Returns the figures of the README's section "Results". Throws if a figure is missing or comes from too few rounds. */
 export function formatReadmeResults(results: Results): string {
-  const { name, repetitions } = wholeTest;
-  const figure = (id: string, precision: number, field: 'median' | 'min' | 'max' = 'median'): string => {
-    const row = findRow(results, `${name}.${id}`);
-    if (row === undefined || (results[name]?.rounds ?? 0) < repetitions)
-      throw new Error(
-        `README.md needs ${repetitions} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
-      );
-    return formatNumber(Number(row[field].toPrecision(precision)));
-  };
-  const rows = Object.entries(README_SETUPS).map(([setup, label]) => {
-    const ratio = `total.${setup}.nats-ratio`;
-    const range = `${figure(ratio, 2, 'min')} to ${figure(ratio, 2, 'max')}`;
-    return [label, `${figure(ratio, 2)}× (${range})`, `${figure(`memory.${setup}`, 2)} MB`];
-  });
-  return `With the default fixture, a Go test that starts five nodes, delivers 100 messages and restarts a node takes ${figure('total.warm-emulated', 2)} ms after the first test of a run. The fixture emulates the nodes and the crash in one process ([all benchmarks](docs/studies/benchmarks.md)).
-
-${formatMarkdownTable([`Median (range) of ${repetitions} rounds`, 'Time ÷ five core NATS processes', 'Memory'], rows)}`;
+  const mediansOf =
+    ({ name, repetitions }: Measurement) =>
+    (id: string): string => {
+      const row = findRow(results, `${name}.${id}`);
+      if (row === undefined || (results[name]?.rounds ?? 0) < repetitions)
+        throw new Error(
+          `README.md needs ${repetitions} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
+        );
+      return formatNumber(Number(row.median.toPrecision(2)));
+    };
+  const failure = mediansOf(failures);
+  const test = mediansOf(wholeTest);
+  const cluster = mediansOf(newCluster);
+  return `- **Failures pause deliveries briefly:** for ${failure('leader.pause.peerster')} ms if the seed node is killed, and ${failure('relay.pause.peerster')} ms if the relay is. NATS JetStream, which keeps a total order, pauses for ${failure('leader.pause.jetstream')} ms if its leader is killed.
+- **Emulated tests are fast.** A test with five nodes, 100 messages and a restart takes ${test('total.warm-emulated')} ms, or ${test('total.first-emulated')} ms as the first of a run.
+- **New processes are slow.** That test takes ${test('total.peerster')} ms and ${test('memory.peerster')} MB with five processes, against ${test('total.nats')} ms and ${test('memory.nats')} MB with core NATS.
+- **Single calls are slow.** New nodes deliver ${cluster('rate.peerster')} messages per second with one call each, against ${cluster('rate.jetstream')} for JetStream.`;
 }
 
 export function formatWholeTestTable(results: Results): string {

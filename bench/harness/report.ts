@@ -1,4 +1,4 @@
-// Generates docs/studies/benchmarks.md with its charts, and the table in README.md, from saved results.
+// Generates docs/studies/benchmarks.md with its charts, and the figures in README.md, from saved results.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { barChart } from '../../src/testbed/report/charts/bars.js';
@@ -12,20 +12,20 @@ import { formatTable } from './table.js';
 
 const PAGE_PATH = 'docs/studies/benchmarks.md';
 const README_PATH = 'README.md';
-const README_TABLE = /(<!-- Start of the table that `make bench` writes\. -->).*(<!-- End of the table\. -->)/s;
+const README_FIGURES = /(<!-- Start of the figures that `make bench` writes\. -->).*(<!-- End of the figures\. -->)/s;
 
 /** Writes everything that shows results, and returns the paths of the pages. */
 export function writePages(results: Results): string[] {
   writeFileSync('docs/media/bench-failure.svg', drawFailureChart(results));
-  return [writePage(results), writeReadmeTable(results)];
+  return [writePage(results), writeReadmeFigures(results)];
 }
 
-function writeReadmeTable(results: Results): string {
+function writeReadmeFigures(results: Results): string {
   const readme = readFileSync(README_PATH, 'utf8');
-  if (!README_TABLE.test(readme))
-    throw new Error(`${README_PATH} is missing the markers ${README_TABLE}; restore them`);
+  if (!README_FIGURES.test(readme))
+    throw new Error(`${README_PATH} is missing the markers ${README_FIGURES}; restore them`);
   const fill = (_: string, start: string, end: string) => [start, formatReadmeResults(results), end].join('\n\n');
-  writeFileSync(README_PATH, readme.replace(README_TABLE, fill));
+  writeFileSync(README_PATH, readme.replace(README_FIGURES, fill));
   return README_PATH;
 }
 
@@ -73,9 +73,9 @@ the other benchmarks and then fails. Use an idle machine for everything except t
 | --- | --- |
 | \`make bench-check\` | Runs the duet and the benchmarks that have guards, and fails after a regression. Changes no tracked files. |
 | \`make bench-check ARGS="--only=duet --base=HEAD"\` | Runs only the duet, and compares the working tree with \`HEAD\` instead of the pinned commit. |
-| \`make bench\` | Runs the benchmarks without the duet, saves the results in \`bench/results.json\`, and regenerates this page, its charts and the README's table. |
+| \`make bench\` | Runs the benchmarks without the duet, saves the results in \`bench/results.json\`, and regenerates this page, its charts and the README's figures. |
 | \`make bench ARGS=--only=whole-test,new-cluster,jetstream,failures\` | Repeats only the comparisons with NATS and Serf, which take up to about 15 minutes each. |
-| \`make bench ARGS=--saved\` | Regenerates this page, its charts and the README's table from the saved results. |
+| \`make bench ARGS=--saved\` | Regenerates this page, its charts and the README's figures from the saved results. |
 
 Both targets accept these options in \`ARGS\`:
 

@@ -64,7 +64,7 @@ function rowsOf({ name: setup, job, label }: (typeof WHOLE_TEST_SETUPS)[number])
 export const wholeTest: Measurement = {
   name: 'whole-test',
   description: 'A Go test that starts five nodes, delivers 100 messages, restarts a node and stops, beside NATS',
-  // Identical tests differ by a factor of two. With this many rounds, two recordings of the README's ratios agree
+  // Identical tests differ by a factor of two. With this many rounds, two recordings of the ratios agree
   // within 15%.
   repetitions: 21,
   checkPrerequisites: buildPrograms,
