@@ -29,6 +29,15 @@
 // progress toward the next ID that a trusted peer has reported, because a long history can take minutes to return.
 // A Status never advances the node's next ID, so a false Status cannot exhaust the IDs.
 //
+// Recovery fails, and the node can assign an ID twice, in these cases:
+// - No peer responds within `idRecoveryTimeout`, or within 5 s if the node's log may be incomplete. A second restart
+//   during the recovery can cause that, and so can a peer without extensions that first returns other origins' rumors.
+// - The node publishes a message before it has any peer.
+// - The first response does not cover the node's latest rumors, because the peer is missing them or the response is stale.
+// - For 5 s, none of those rumors arrives and no configured peer offers them.
+// If all neighbors have lost their state too, and the other nodes have discarded the node's early rumors, a node that
+// publishes at least once per `historyTimeout` can reuse every earlier ID.
+//
 // Read `onStatus` and `fire` first, then `republish`.
 
 import type { NodeComponents } from '../delivery/components.js';

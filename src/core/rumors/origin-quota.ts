@@ -7,6 +7,11 @@
 // If an origin was refused during a period and few slots are free, a batch of origins is evicted when the period ends.
 // Anti-entropy then delivers the refused origin. A flood costs one pass over the table per period, whatever its rate.
 //
+// A flood can still displace honest origins outside the oldest quarter, if it arrives through the same neighbor, or from
+// many validated addresses at a node without configured peers. The node then loses their routes and stops serving their
+// history, but still delivers their next messages. It repeats old messages only if the flood also displaces those
+// messages and their tombstones.
+//
 // Invariants:
 // 1. The node's own origin is never evicted. In the oldest quarter of each pool, only silent origins are evicted.
 // 2. Discovered peers displace the origins of trusted peers only to obtain their first batch of slots.

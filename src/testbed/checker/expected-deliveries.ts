@@ -3,7 +3,8 @@
 //
 // A deadline judges what a node has at that time, and only if the node is running then. A pair can have several
 // deadlines, because the time for `within` starts again when the node restarts. The first missed deadline decides. A
-// pause does not extend the time for `within`.
+// pause does not extend the time for `within`: a deadline that passes during a pause counts if the node resumes and then
+// runs until the end, or until `by` if that is set.
 
 import { lowerBound } from '../../core/collections.js';
 import type { AcceptedMessage } from '../engines/foreign-nodes/inferred-state.js';

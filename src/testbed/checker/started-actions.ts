@@ -2,6 +2,12 @@
 //
 // A program that drops a message or hangs normally fails when its client time limit expires. Two events can come first:
 // the end of the run, which therefore waits (`canStillFail`), and a stop of the node, which cannot wait (`findStall`).
+//
+// A stop fails the run in two cases:
+// - The node uses Peerster's protocol, accepted the message at least `MIN_STALL_MS` earlier, and has neither sent it nor
+//   listed it in a Status.
+// - Before the run's first fault, the message was pending for `MIN_STALL_MS`, and for `MIN_STALL_FACTOR` times as long as
+//   any other message. After a fault, a correct program may be waiting for its peers.
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Engine } from '../engines/engine.js';
