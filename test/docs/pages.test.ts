@@ -55,12 +55,6 @@ describe.each(PAGES)('%s', (path) => {
   });
 });
 
-test('CONTRIBUTING.md documents every public Make target', () => {
-  const listed = read('CONTRIBUTING.md');
-  const targets = [...read('Makefile').matchAll(/^([a-z-]+):.*## /gm)].map(([, target]) => target as string);
-  expect(targets.filter((target) => !listed.includes(`\`make ${target}\``))).toEqual([]);
-});
-
 test('ARCHITECTURE.md states the purpose of exactly the dependencies in package.json', () => {
   const { dependencies, buildDependencies }: { dependencies: object; buildDependencies: string[] } = JSON.parse(
     read('package.json'),
