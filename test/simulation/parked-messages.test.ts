@@ -153,7 +153,7 @@ describe('the limits of parked messages', { tags: ['slow'] }, () => {
   test('a full queue refuses messages to absent destinations, loses none, and does not slow a neighbor', () => {
     const { network, sender, send, received, isolate } = startStar(5);
     const heal = isolate(2, 3);
-    onTestFinished(setLimit('parkedMessageBytes', 100));
+    onTestFinished(setLimit('parkedMessageBytes', 500));
     send('waiting');
     network.run(PARKING_MS);
     expect(() => send('refused')).toThrow(expect.objectContaining({ code: 'NO_ROUTE' }));
@@ -167,6 +167,26 @@ describe('the limits of parked messages', { tags: ['slow'] }, () => {
     heal();
     network.run(31_000);
     expect([received(2), received(3), received(1)?.length]).toEqual([['waiting'], ['probe'], PER_DESTINATION]);
+  });
+
+  test('destinations that respond and then fall silent add one message each beyond twice the limit', () => {
+    const { network, sender, send, received, isolate } = startStar(7);
+    onTestFinished(setLimit('parkedMessageBytes', 100_000));
+    const accepted = [2, 3, 4, 5].map((to) => {
+      send('probe', to);
+      network.run(100);
+      isolate(to);
+      let count = 0;
+      for (; sender.node.services.hasRoomFor(`n${to}`); count++) send('x', to);
+      network.run(PARKING_MS);
+      return count;
+    });
+    expect(accepted).toEqual([PER_DESTINATION, PER_DESTINATION, 1, 1]);
+    for (const text of ['one', 'two']) {
+      send(text, 6);
+      network.run(100);
+    }
+    expect(received(6)).toEqual(['one', 'two']);
   });
 
   test('beyond the limit on destinations, a node gives up the longest absence and reports that', () => {
