@@ -84,3 +84,15 @@ test('a small retention size shortens only the keys of the busiest origin', () =
   expect(restored.has('quiet', Number.MAX_SAFE_INTEGER)).toBe(true);
   expect([restored.has('busy', 1), restored.has('busy', LIMITS.privateMessageIds)]).toEqual([false, true]);
 });
+
+test.each([
+  { count: 300, kept: 300 },
+  { count: 1_000, kept: 304 },
+])('a retention size of 256 KiB has room for the last $kept of $count origins with one key each', ({ count, kept }) => {
+  const filter = new DuplicateFilter();
+  const origins = Array.from({ length: count }, (_, index) => `n${10_000 + index}`);
+  for (const origin of origins) filter.add(origin, Number.MAX_SAFE_INTEGER);
+  const restored = new DuplicateFilter();
+  for (const record of encodeReceivedKeys(filter, 262_144)) readReceivedKeys(record, restored);
+  expect([...restored.keysByOrigin.keys()]).toEqual(origins.slice(-kept));
+});

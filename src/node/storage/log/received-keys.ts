@@ -5,26 +5,41 @@
 // a private message has its key, so the newest snapshot and the records after it restore the whole `DuplicateFilter`.
 
 import { LIMITS } from '../../../core/protocol/limits.js';
-import { type DuplicateFilter, ORIGIN_COST_IDS } from '../../../core/unicast/duplicate-filter.js';
-import type { MetadataRecord } from './records.js';
+import { utf8Length } from '../../../core/protocol/utf8.js';
+import type { DuplicateFilter } from '../../../core/unicast/duplicate-filter.js';
+import { type MetadataRecord, RECORD_FRAME_BYTES } from './records.js';
 
 /** Prefix of the metadata key, which continues with the origin. */
 const PREFIX = 'received/';
 const RADIX = 36;
-/** Retention size that is required per stored key, in bytes. Large snapshots would make a small log outgrow its limit. */
-const RETAINED_BYTES_PER_KEY = 256;
-/** Number of keys that are stored regardless of the retention size. */
-const MIN_STORED_KEYS = 1_024;
+/** Maximum size of a key with its separator, in bytes. */
+const KEY_BYTES = 12;
+/** Maximum size of a record apart from its origin and its keys, in bytes. */
+const RECORD_BYTES = RECORD_FRAME_BYTES + PREFIX.length + 8;
+/** Fraction of the retention size that the records may take. Large snapshots would make a small log outgrow its limit. */
+const RETENTION_FRACTION = 1 / 20;
+/** Size that the records may take regardless of the retention size, in bytes. */
+const MIN_BUDGET_BYTES = 12_288;
+/** Number of keys below which no origin is shortened. Silent origins would otherwise displace the keys that matter. */
+const MIN_KEYS_PER_ORIGIN = 16;
 
-/** Returns the records for a snapshot. If not all keys fit, the busiest origins lose their oldest keys. */
+/**
+ * Returns the records for a snapshot. If not all keys fit, the busiest origins lose their oldest keys. If that is not
+ * enough, the origins that have been silent longest are left out.
+ */
 export function encodeReceivedKeys(
   filter: DuplicateFilter,
   retentionBytes = Number.POSITIVE_INFINITY,
 ): MetadataRecord[] {
-  const capacity = Math.max(MIN_STORED_KEYS, retentionBytes / RETAINED_BYTES_PER_KEY);
-  const origins = [...filter.keysByOrigin].slice(-Math.floor(capacity / ORIGIN_COST_IDS));
+  const budget = Math.max(MIN_BUDGET_BYTES, retentionBytes * RETENTION_FRACTION);
+  const origins = [...filter.keysByOrigin];
   let maxKeys: number = LIMITS.privateMessageIds;
-  while (origins.reduce((sum, [, { size }]) => sum + Math.min(size, maxKeys), 0) > capacity) maxKeys /= 2;
+  const sizeOf = ([origin, { size }]: (typeof origins)[number]): number =>
+    RECORD_BYTES + utf8Length(origin) + KEY_BYTES * Math.min(size, maxKeys);
+  const totalSize = (): number => origins.reduce((sum, origin) => sum + sizeOf(origin), 0);
+  while (maxKeys > MIN_KEYS_PER_ORIGIN && totalSize() > budget) maxKeys /= 2;
+  let free = budget;
+  origins.splice(0, origins.findLastIndex((origin) => (free -= sizeOf(origin)) < 0) + 1);
   return origins.map(([origin, keys]) => ({
     key: PREFIX + origin,
     value: [...keys]
