@@ -902,11 +902,15 @@ export interface PrivateMessage {
     | boolean
     | undefined;
   /**
-   * The duplicate key (M13) of the origin's last earlier message to this destination that was pending when this copy
-   * was sent. The destination delivers that message first. Ignored in the course mode.
+   * The `send_id` of the origin's last earlier message to this destination that was pending when this copy was sent
+   * (M13). The destination handles that message first. Ignored in the course mode.
    */
   previous?:
-    | bigint
+    | number
+    | undefined;
+  /** Identifies one send of the origin. Unlike `id`, it changes if a client retries a request. Ignored in the course mode. */
+  sendId?:
+    | number
     | undefined;
   /** The route repair fields. Sent only to peers that have announced the routes capability. */
   route: RouteHeader | undefined;
@@ -2848,6 +2852,7 @@ function createBasePrivateMessage(): PrivateMessage {
     data: undefined,
     bestEffort: undefined,
     previous: undefined,
+    sendId: undefined,
     route: undefined,
   };
 }
@@ -2876,10 +2881,10 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
       writer.uint32(136).bool(message.bestEffort);
     }
     if (message.previous !== undefined) {
-      if (BigInt.asUintN(64, message.previous) !== message.previous) {
-        throw new globalThis.Error("value provided for field message.previous of type uint64 too large");
-      }
-      writer.uint32(144).uint64(message.previous);
+      writer.uint32(144).uint32(message.previous);
+    }
+    if (message.sendId !== undefined) {
+      writer.uint32(152).uint32(message.sendId);
     }
     if (message.route !== undefined) {
       RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
@@ -2961,7 +2966,15 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
               break;
             }
 
-            message.previous = reader.uint64() as bigint;
+            message.previous = reader.uint32();
+            continue;
+          }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.sendId = reader.uint32();
             continue;
           }
           case 20: {
@@ -3001,7 +3014,12 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
         : isSet(object.best_effort)
         ? globalThis.Boolean(object.best_effort)
         : undefined,
-      previous: isSet(object.previous) ? BigInt(object.previous) : undefined,
+      previous: isSet(object.previous) ? globalThis.Number(object.previous) : undefined,
+      sendId: isSet(object.sendId)
+        ? globalThis.Number(object.sendId)
+        : isSet(object.send_id)
+        ? globalThis.Number(object.send_id)
+        : undefined,
       route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
     };
   },
@@ -3030,7 +3048,10 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
       obj.bestEffort = message.bestEffort;
     }
     if (message.previous !== undefined) {
-      obj.previous = message.previous.toString();
+      obj.previous = Math.round(message.previous);
+    }
+    if (message.sendId !== undefined) {
+      obj.sendId = Math.round(message.sendId);
     }
     if (message.route !== undefined) {
       obj.route = RouteHeader.toJSON(message.route);
@@ -3050,9 +3071,8 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     message.hopLimit = object.hopLimit ?? undefined;
     message.data = object.data ?? undefined;
     message.bestEffort = object.bestEffort ?? undefined;
-    message.previous = (object.previous !== undefined && object.previous !== null)
-      ? BigInt(object.previous)
-      : undefined;
+    message.previous = object.previous ?? undefined;
+    message.sendId = object.sendId ?? undefined;
     message.route = (object.route !== undefined && object.route !== null)
       ? RouteHeader.fromPartial(object.route)
       : undefined;

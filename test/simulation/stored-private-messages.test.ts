@@ -6,6 +6,7 @@ import { privateMessage } from '../../src/core/protocol/packet.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { DuplicateFilter, duplicateKeyOf } from '../../src/core/unicast/duplicate-filter.js';
 import { encodeReceivedKeys, readReceivedKeys } from '../../src/node/storage/log/received-keys.js';
+import type { NodeStorage } from '../../src/node/storage/node-storage.js';
 import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import { linksBetween } from '../support/graphs.js';
 import { Simulator } from '../support/simulator.js';
@@ -21,11 +22,11 @@ const DISKS = {
 };
 
 /** Lets node 0 send a private message to node 1, whose replies are lost until `deleteAndRestart` ends. */
-function sendWithoutAck() {
+function sendWithoutAck(size = 3) {
   const events: string[] = [];
   let isCut = false;
   const network = new Simulator({
-    links: linksBetween(3, [0, 1, 1, 2]),
+    links: linksBetween(size, [0, 1, 1, 2, 1, 3].slice(0, 2 * (size - 1))),
     seed: 1,
     settings: settings({}),
     disks: DISKS,
@@ -38,23 +39,26 @@ function sendWithoutAck() {
       },
     },
   });
-  network.publish(1, 'here');
+  for (let node = 1; node < size; node++) network.publish(node, 'here');
   network.run(3_000);
   isCut = true;
   const position = network.act(0, ({ services }) => services.sendPrivate('once', network.node(1).name));
   network.run(100);
-  const deleteAndRestart = (node: number): void => {
+  const fillLog = (node: number): void => {
     for (let count = 0; count < 100; count++) {
       network.publish(node, 'x'.repeat(1_000));
       network.run(500);
     }
     expect(network.node(node).log.oldest).toBeGreaterThan(position + 1);
+  };
+  const deleteAndRestart = (node: number): void => {
+    fillLog(node);
     network.stopNode(node);
     network.startNode(node, 'lost');
     isCut = false;
     network.run(60_000);
   };
-  return { network, events, deleteAndRestart };
+  return { network, events, fillLog, deleteAndRestart, heal: () => void (isCut = false) };
 }
 
 test('a restarted destination recognizes the copy of a message that retention has deleted', () => {
@@ -72,7 +76,30 @@ test('a restarted sender reports once that it gives up a message that retention 
   expect(events).toEqual(['delivered', 'given up']);
 });
 
-test('the duplicate key, which nodes exchange and store, does not change', () => {
+test.each([
+  { status: 'pending', warnings: 750 },
+  { status: 'given up', warnings: 0 },
+  { status: 'acknowledged', warnings: 0 },
+])('deleted messages that are $status leave the snapshots, and cause $warnings warnings at a restart', (expected) => {
+  const { network, events, fillLog, heal } = sendWithoutAck(4);
+  const destinations = [1, 2, 3].map((node) => network.node(node).name);
+  for (const destination of destinations)
+    for (let count = destination === destinations[0] ? 1 : 0; count < 250; count++)
+      network.act(0, ({ services }) => services.sendPrivate('x', destination));
+  if (expected.status === 'given up')
+    for (const destination of destinations) network.act(0, ({ services }) => services.giveUpPrivate(destination));
+  fillLog(0);
+  expect((network.node(0).log.durable as NodeStorage).bytes).toBeLessThan(1.5 * DISKS.retentionSize);
+  if (expected.status === 'acknowledged') heal();
+  network.run(60_000);
+  events.length = 0;
+  network.stopNode(0);
+  network.startNode(0, 'lost');
+  network.run(1_000);
+  expect(events).toHaveLength(expected.warnings);
+});
+
+test('the duplicate key, which nodes store, does not change', () => {
   expect(duplicateKeyOf(privateMessage('a', 7, 'Zoë', 'b', 1))).toBe(8_026_931_834_754_216);
 });
 
