@@ -1,12 +1,17 @@
 // Reads the movement files of other tools, and Peerster's own table of positions, into paths. The format is detected
 // from the content. The other tools write times in seconds. Heights are ignored.
 
+import { decodeXML } from 'entities/decode';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { quoteInput } from '../../text/format.js';
 import { INPUT_LIMITS } from '../../text/input-limits.js';
 import type { AddNote } from '../scenario/checks/problem.js';
 import { distance, endTimeOf, PathPosition } from '../scenario/mobility/geometry.js';
-import { type ScriptedMovement, tooManyWaypointsError } from '../scenario/mobility/plan-mobility.js';
+import {
+  type PositionFormat,
+  type ScriptedMovement,
+  tooManyWaypointsError,
+} from '../scenario/mobility/plan-mobility.js';
 import { atLine, isNumber, lineError, parseNumberField, rowError, type TraceTimeOrigin } from './text-rows.js';
 import { filledLines, forEachLine, readTraceTable, secondsToMs, toNumber, unixStartOf, wordsOf } from './traces.js';
 
@@ -36,6 +41,14 @@ class Paths {
 
 type Reader = (text: string, paths: Paths, addNote: AddNote, clock: TraceTimeOrigin) => void;
 
+const READERS: Readonly<Record<PositionFormat, Reader>> = {
+  table: readTable,
+  ONE: readOne,
+  BonnMotion: readBonnMotion,
+  'ns-2': readNs2,
+  SUMO: readFloatingCarData,
+};
+
 /**
  * Parses a position trace in any supported format into one path per node.
  *
@@ -46,28 +59,36 @@ export function parsePositionTrace(
   addNote: AddNote = () => {},
   clock: TraceTimeOrigin = {},
 ): ScriptedMovement {
-  const read = chooseReader(text);
+  const format = detectFormat(text);
   const paths = new Paths();
-  read(text, paths, addNote, clock);
+  READERS[format](text, paths, addNote, clock);
   if (paths.byNode.size === 0) throw invalidRequest('the trace has no positions');
   return {
     kind: 'scripted',
     paths: Array.from(paths.byNode, ([node, waypoints]) => ({ node, waypoints })),
-    trace: read === readTable || read === readOne ? 'samples' : 'journeys',
+    trace: format,
   };
 }
 
-function chooseReader(text: string): Reader {
-  const [one, two] = filledLines(text);
-  if (/^\s*</.test(one?.text ?? '')) return readFloatingCarData;
-  if (/^\s*(?:\$\w|set \S+ \[)/.test(one?.text ?? '')) return readNs2;
-  const [first, second] = [wordsOf(one?.text ?? ''), wordsOf(two?.text ?? '')];
-  if (!first.every(isNumber)) return readTable;
-  if (BONN_MOTION_3D.test(text)) return readBonnMotion;
-  // A row has a height only if the header has its bounds. Otherwise, five numbers are a truncated BonnMotion line.
-  const isOneRow = second.length === 4 || (second.length === 5 && first.length === 8) || !second.every(isNumber);
-  if ((first.length === 6 || first.length === 8) && two !== undefined && isOneRow) return readOne;
-  return first.length % 3 === 0 || first.length > 8 ? readBonnMotion : readTable;
+function detectFormat(text: string): PositionFormat {
+  const [one, two, three] = filledLines(text);
+  if (one === undefined) return 'table';
+  if (/^\s*</.test(one.text)) return 'SUMO';
+  if (/^\s*(?:\$\w|set \S+ \[)/.test(one.text)) return 'ns-2';
+  const [first, second, third] = [wordsOf(one.text), two && wordsOf(two.text), three && wordsOf(three.text)];
+  if (!first.every(isNumber)) return 'table';
+  if (BONN_MOTION_3D.test(text)) return 'BonnMotion';
+  if (first.length === 8) return (second?.length ?? 0) <= 5 ? 'ONE' : 'table';
+  if (first.length !== 6) return first.length % 3 === 0 || first.length > 8 ? 'BonnMotion' : 'table';
+  // Six numbers are the ONE's three pairs of bounds, or two waypoints of BonnMotion.
+  if (second === undefined && [0, 2, 4].every((at) => Number(first[at]) <= Number(first[at + 1])))
+    throw rowError(
+      one,
+      "may be the header of the ONE's format, but no positions follow; if it is a BonnMotion node, repeat its last waypoint",
+    );
+  // A truncated BonnMotion line looks like a row of the ONE, so a row must have a name or be followed by another row.
+  const isRow = second?.length === 4 || second?.length === 5;
+  return isRow && (!isNumber(second[1]) || (third !== undefined && third.length <= 5)) ? 'ONE' : 'BonnMotion';
 }
 
 /** Reads a table in which each row has a time, a node, x and y. */
@@ -186,7 +207,6 @@ function followNs2Steps(name: string, { start, steps }: Ns2Node, paths: Paths): 
 
 /** Matches an XML comment, which may be unterminated, or a tag with its name and its attributes. */
 const XML_TAG = /<!--[^]*?(?:-->|$)|<(\/?[\w-]+)([\s/][^<>]*)?>/g;
-const XML_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
 /**
  * Reads SUMO's `--fcd-output`. A vehicle or a person is absent in the time steps that do not list it. The general XML
@@ -203,20 +223,24 @@ function readFloatingCarData(text: string, paths: Paths): void {
     const given = id(attributes);
     let node = names[kind].get(given);
     if (node === undefined) {
-      const name = given.replaceAll(/&(\w+);/g, (entity, key: string) => XML_ENTITIES[key] ?? entity);
+      const name = decodeXML(given);
       names[kind].set(given, (node = kind === 'person' ? `person_${name}` : name));
-      if (now > 0) paths.add(node, now, Number.NaN, Number.NaN);
     }
-    const last = endTimeOf(paths.byNode.get(node) ?? []);
-    if (last < previous) paths.add(node, last + 1, Number.NaN, Number.NaN, true);
+    const waypoints = paths.byNode.get(node);
+    const last = waypoints && endTimeOf(waypoints);
+    if (last === now) throw invalidRequest(`${quoteInput(node)} is listed twice in one time step`);
+    if (last === undefined && now > 0) paths.add(node, now, Number.NaN, Number.NaN);
+    if (last !== undefined && last < previous) paths.add(node, last + 1, Number.NaN, Number.NaN, true);
     paths.add(node, now, toNumber(x(attributes), 'x'), toNumber(y(attributes), 'y'), true);
   };
   const readTags = (): void => {
     for (const { 0: whole, 1: tag, 2: attributes = '', index } of text.matchAll(XML_TAG)) {
       offset = index;
       if (tag === 'vehicle' || tag === 'person') addPosition(tag, attributes);
-      else if (tag === 'timestep') [previous, now] = [now, parseSumoTime(time(attributes))];
-      else if (tag === '/fcd-export' || (tag === 'fcd-export' && attributes.endsWith('/'))) return;
+      else if (tag === 'timestep') {
+        [previous, now] = [now, parseSumoTime(time(attributes))];
+        if (now < previous) throw invalidRequest(`the time step at ${now} ms follows the time step at ${previous} ms`);
+      } else if (tag === '/fcd-export' || (tag === 'fcd-export' && attributes.endsWith('/'))) return;
       else if (tag === undefined && whole.includes('<fcd-output.geo value="true"'))
         throw invalidRequest('the positions are longitudes and latitudes; run SUMO without --fcd-output.geo');
     }

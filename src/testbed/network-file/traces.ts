@@ -213,11 +213,13 @@ function layoutWithoutHeader(text: string, first: readonly TextRow[], columns: r
   const width = trimTable(first).reduce((max, row) => Math.max(max, row.fields.length), columns.length);
   const others = Array.from({ length: width - columns.length }, (_, at) => `extra${at + 1}`);
   const indent = separator.repeat(Math.max(0, fields.findIndex(isFilled)));
+  // Published contact tables often start with two numbered nodes, which look like times.
+  const order = fields.filter(isFilled).every(isNumber) ? ', with the names in the order of your columns' : '';
   return {
     select: trimTable,
     units: columns.filter(isTime).map(() => (DURATION_UNITS.factors.has(unit ?? '') ? unit : undefined)),
     adviseUnit: (name) =>
-      `add the header line "${indent}${[...nameColumns(columns, name), ...others].join(separator)}"`,
+      `add the header line "${indent}${[...nameColumns(columns, name), ...others].join(separator)}"${order}`,
   };
 }
 

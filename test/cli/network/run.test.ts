@@ -367,6 +367,19 @@ describe('peerster network check', () => {
     expect(io.stdout).toContain('  first link: "Perth,AU" to "Darwin,AU", delay 0.25 ms, 1000 bytes/s\n');
   });
 
+  test.each([
+    [
+      '{ range: 5, move: { positions: trace.txt } }',
+      '0 9 9 90 1 0',
+      /: 1 node, .*\n {2}positions in BonnMotion format: 1 node \(0\) until 1 min 30 s\n$/,
+    ],
+    ['{ contacts: trace.txt }', '2 CONN a b up', /\n {2}contacts: 2 nodes \(a, b\) until 2,000 ms\n$/],
+  ])('network check prints how it has read the trace of %s', async (mobility, trace, summary) => {
+    file('trace.txt', trace);
+    const { io } = await network('check', file('moving.yaml', `mobility: ${mobility}\nworkload: once\n`));
+    expect(io.stdout).toMatch(summary);
+  });
+
   test("network check reports a topology file's connected components and ignored attributes", async () => {
     file('edges.csv', 'Source,Target,Weight\na,b,1\nc,d,1\nd,e,1\n');
     const { status, io } = await network('check', file('parts.yaml', GRAPH));

@@ -92,8 +92,23 @@ describe('parsePositionTrace', () => {
   const at = (time: number, command: string) => `$ns_ at ${time} "$node_(0) ${command}"\n`;
   const START = '$node_(0) set X_ 0\n$node_(0) set Y_ 0\n';
 
-  test('a truncated BonnMotion file whose first line has six numbers is not taken for a file of the ONE', () => {
-    expect(() => parsePositionTrace('0 0 0 20 0 0\n0 300 0 20 50')).toThrow(/line 2: .*ends within a waypoint/);
+  test.each([
+    ['0 300 0 20 50', /line 2: .*ends within a waypoint/],
+    ['0 300 0 20', /line 2: .*ends within a waypoint/],
+    ['0 300 0 20\n0 1 1 20 2 2', /line 2: .*ends within a waypoint/],
+    ['0 300 0 20 far 0', 'line 2: invalid x "far"'],
+  ])('the damaged BonnMotion line %j below six numbers is not taken for a row of the ONE', (line, message) => {
+    expect(() => parsePositionTrace(`0 0 0 20 0 0\n${line}`)).toThrow(message);
+  });
+
+  test.each([
+    ['0 9 0 9 0 9\n0 a 1 1', 'ONE'],
+    ['0 9 0 9 0 9 0 9\n0 1 1 1 1', 'ONE'],
+    ['0 9 0 9 0 9\n0 1 1', 'BonnMotion'],
+    ['0 9 9 5 0 0', 'BonnMotion'],
+    ['0 9 0 9 0 9 9 0 9', 'BonnMotion'],
+  ])('%j has the format %s', (text, format) => {
+    expect(parsePositionTrace(text).trace).toBe(format);
   });
 
   test('a later setdest interrupts an earlier one, wherever it is in the file', () => {
@@ -115,7 +130,7 @@ describe('parsePositionTrace', () => {
 
   test('a person of SUMO does not clash with a vehicle that has the same ID', () => {
     const { paths } = parsePositionTrace(
-      fcd({ '00:01:00': `${vehicle('a&amp;b', 1)}<person y='2' x='1' id='a&amp;b'/>` }),
+      fcd({ '00:01:00': `${vehicle('a&#38;b', 1)}<person y='2' x='1' id='a&amp;b'/>` }),
     );
     expect(paths.map(({ node, waypoints }) => [node, waypoints[3]])).toEqual([
       ['a&b', 60_000],
@@ -158,6 +173,11 @@ describe('parsePositionTrace', () => {
     [START + at(-1, 'setdest 1 1 1'), 'line 3: invalid time -1'],
     ['10 20 0 9 0 9\n5 a 1 1', 'line 2: "5 a 1 1" is earlier than the first time in the header'],
     ['0 1 1 9 2 2 5 3 3', 'line 1: 0 has a position at 5000 ms after a position at 9000 ms'],
+    ['0 100 0 500 0 500', /^line 1: .* may be the header of the ONE's format, but no positions follow/],
+    ['0 100 0 500 0 500 0 9', 'the trace has no positions'],
+    [fcd({ 0: vehicle('a', 0) + vehicle('a', 5) }), 'line 6: "a" is listed twice in one time step'],
+    [fcd({ 1: vehicle('a', 0) + vehicle('a', 5) }), 'line 6: "a" is listed twice in one time step'],
+    [fcd({ '5.0': '', '1.0': '' }), 'line 6: the time step at 1000 ms follows the time step at 5000 ms'],
     ['<routes/>', "line 1: this XML file is not SUMO's floating car data"],
     [fcd({ 0: '<vehicle id="a" speed="1"/>' }), /^line 5: .* lacks the attribute "x"/],
     ['<!-- <fcd-output.geo value="true"/> -->\n<fcd-export/>', 'run SUMO without --fcd-output.geo'],
@@ -202,6 +222,7 @@ describe('parseContactTrace', () => {
     ['5 3 a b', 'line 1: "5 3 a b" ends before it starts'],
     ['1 2 a a', 'line 1: "1 2 a a" is a contact of a with itself'],
     ['0.5,2,a,b,1.5', 'add the header line "start_s,end_s,node1,node2,extra1"'],
+    ['1 2 100 200 1 0', 'extra2", with the names in the order of your columns'],
     ['start,end,node1\n1,2,a', 'lacks the column "node2"'],
     ['', 'the trace has no contacts'],
   ])('%j is rejected', (text, message) => {
@@ -219,6 +240,10 @@ describe('a network file with a trace', () => {
     [POSITIONS.replace('{', '{ until: 100 s,'), 100_000, { kind: 'converged', timeout: 160_000 }],
   ])('%j has the defaults of its trace', (yaml, until, end) => {
     expect(read(yaml, TABLE)).toMatchObject({ nodes: [{ name: '9' }, { name: '10' }], mobility: { until }, end });
+  });
+
+  test('the error for an invalid node name in a trace points at the mobility key', () => {
+    expect(() => read(CONTACTS, '1 CONN a* b up')).toThrow('net.yaml:2:1: invalid node name "a*"');
   });
 
   test('the vehicles of SUMO have no links after the last time step', () => {

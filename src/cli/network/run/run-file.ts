@@ -24,6 +24,8 @@ import {
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
 import { summarizeRuns } from '../../../testbed/runner/run-all.js';
 import type { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
+import { lastTimeOf, namedNodesOf } from '../../../testbed/scenario/mobility/plan-mobility.js';
+import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes, strategiesOf } from '../../../testbed/scenario/strategy.js';
@@ -32,7 +34,7 @@ import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
 import { compileModule } from '../../../testbed/strategies/compile.js';
 import { ErrorWithHint } from '../../../text/error-with-hint.js';
-import { formatCount, formatNumber } from '../../../text/format.js';
+import { formatCount, formatElapsed } from '../../../text/format.js';
 import { decodeText } from '../../../text/utf8.js';
 import { encodeReplay } from '../../../web/network/replay.js';
 import { ExitError, INVALID_STATUS, type Io, UsageError, writeOutput } from '../../io.js';
@@ -410,9 +412,21 @@ export async function checkNetworkFile(file: string, io: Io): Promise<void> {
     });
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
-    `${networkFileDisplayName(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}${describeFirstLink(scenario)}`,
+    `${networkFileDisplayName(file)}: ${formatCount(nodes.length, 'node')}, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}${describeFirstLink(scenario)}${describeTraces(scenario)}`,
   );
   for (const note of collectScenarioNotes(scenario)) io.err(`note: ${note}\n`);
+}
+
+/** Describes each movement trace, so that users can see whether its format and its columns were detected correctly. */
+function describeTraces({ mobility }: Scenario): string {
+  const lines = (mobility?.movements ?? []).map((movement) => {
+    const format = movement.kind === 'scripted' ? movement.trace : undefined;
+    if (format === undefined && movement.kind !== 'contacts') return '';
+    const title = format === undefined ? 'contacts' : `positions in ${format} format`;
+    const [nodes, lastMs] = [namedNodesOf(movement), lastTimeOf({ movements: [movement], step: 1 })];
+    return `  ${title}: ${formatCount(nodes.length, 'node')} (${formatNames(nodes)}) until ${formatElapsed(lastMs)}\n`;
+  });
+  return lines.join('');
 }
 
 /** Describes the first link of a list of links, so that users can see whether a graph file was read as they meant it. */

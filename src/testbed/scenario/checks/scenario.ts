@@ -54,7 +54,7 @@ import {
 const MAX_CHECKED_NODES = 20_000;
 
 /** The keys that can define the nodes. */
-const NODE_KEYS = ['nodes', 'topology'];
+const NODE_KEYS = ['nodes', 'topology', 'mobility'];
 
 /** Describes the parts of a scenario that command-line options replace after validation. */
 export interface ScenarioReplacements {
@@ -212,7 +212,14 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   let invalidNames = 0;
   const mode = modeOf(scenario);
   for (const [at, node] of nodes.entries()) {
-    const problems = catchProblems(nodes, () => validateTestbedNodeName(node.name, mode), at, 'prefix', 'topology');
+    const problems = catchProblems(
+      nodes,
+      () => validateTestbedNodeName(node.name, mode),
+      at,
+      'prefix',
+      'topology',
+      'mobility',
+    );
     yield* problems;
     invalidNames += problems.length;
     if (invalidNames === MAX_NAME_PROBLEMS) break;
@@ -599,7 +606,8 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
 function* partialPaths(scenario: Scenario): Generator<string> {
   const { movements = [], until = 0 } = scenario.mobility ?? {};
   for (const movement of movements) {
-    if (movement.kind !== 'scripted' || movement.trace !== 'samples') continue;
+    // Only these formats should list each node throughout, even while the node stands still.
+    if (movement.kind !== 'scripted' || (movement.trace !== 'table' && movement.trace !== 'ONE')) continue;
     const spans = movement.paths.map(({ node, waypoints }) => ({
       node,
       from: waypoints[0] ?? 0,

@@ -6,7 +6,7 @@
 
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
-import { quoteInput } from '../../../text/format.js';
+import { formatCount, quoteInput } from '../../../text/format.js';
 import { INPUT_LIMITS, isFarBeyondLimit } from '../../../text/input-limits.js';
 import type { DefinedFieldValues, FieldDefinitions } from '../kinds.js';
 import { matchesPatterns } from '../node-patterns.js';
@@ -192,7 +192,7 @@ function checkPaths(
   );
   if (Math.max(movingMs, Math.min(until, lastStepOf(paths, step))) / step > INPUT_LIMITS.mobilityPositions.max)
     throw invalidRequest(
-      `too many positions to compute for ${paths.length} nodes in steps of ${step} ms; increase "step"`,
+      `too many positions to compute for ${formatCount(paths.length, 'node')} in steps of ${step} ms; increase "step"`,
     );
   const known = new Set(names);
   const moving = new Set<string>();
@@ -241,9 +241,11 @@ export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & DefinedFieldV
 export interface ScriptedMovement {
   readonly kind: 'scripted';
   readonly paths: readonly MovementPath[];
-  /** Set for a trace. With `samples`, the file should list each node throughout, even while the node stands still. */
-  readonly trace?: 'samples' | 'journeys';
+  /** The format of the file, if the paths come from a trace. */
+  readonly trace?: PositionFormat;
 }
+
+export type PositionFormat = 'table' | 'ONE' | 'BonnMotion' | 'ns-2' | 'SUMO';
 
 /** Links that a trace specifies directly. A contact trace is the only movement of its model. */
 export interface ContactTrace {
