@@ -54,6 +54,8 @@ test('parseLatencyMatrix skips a footer and an empty column, but keeps a node wi
 test.each([
   [',a,b\na,0,5\nb,5,0\nMean,5,5', 'rows without a column are treated as nodes: "Mean"'],
   [',a,b,max\na,0,5,5\nb,5,0,5', 'columns without a row are treated as nodes: "max"'],
+  [';a;b;Overall\na;0;5;5\nb;5;0;5\nOverall;5;5;10,0', 'only "Overall" has a latency to itself'],
+  [',a,b\na,0.1,5\nb,5,0.1', undefined],
   ['Round trip times\n0 1 2\n1 0 3\n2 3 0', 'line 1, "Round trip times", is treated as the node names'],
   [',10,35\n10,,5\n35,5,', 'line 1, ",10,35", is treated as latencies; start it with "node"'],
   [',10,35\n10,0,5\n35,5,0', 'line 1, ",10,35", is treated as node names; start it with 0'],

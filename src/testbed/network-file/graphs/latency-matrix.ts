@@ -21,6 +21,7 @@ import {
   skipTitle,
   type TextRow,
   trimTable,
+  withDecimalPoint,
 } from '../text-rows.js';
 import type { NamedGraph } from './named-graph.js';
 
@@ -129,6 +130,15 @@ function readMatrix(text: string, addNote: AddNote): Matrix {
   const latencies = rows.map((row, at) =>
     readLatencies(row, start, columnNames.length, rowNames === undefined ? at : columnOf.get(rowNames[at] as string)),
   );
+  // Totals in both directions look like a node, except that they also fill their cell of the diagonal.
+  const [total, ...others] = (rowNames ?? []).filter((name, at) => {
+    const row = rows[at] as TextRow;
+    return Number(withDecimalPoint(row.fields[start + (columnOf.get(name) ?? Number.NaN)] ?? '', row)) > 0;
+  });
+  if (total !== undefined && others.length === 0)
+    addNote(
+      `only ${quoteInput(total)} has a latency to itself; remove its row and its column if they summarize the others`,
+    );
   return { rowNames: rowNames ?? columnNames, columnNames, latencies };
 }
 
@@ -214,7 +224,7 @@ function matchNames(columnNames: readonly string[], rowNames: readonly string[])
   const names = columnNames.map((name) => (withRow.has(name) ? name : (unmatched.get(simplify(name)) ?? name)));
   if (!names.some((name) => withRow.has(name)))
     throw invalidRequest('no row has the name of a column; rows and columns are matched by name');
-  // A pivot table has its totals in both directions, so they look like any other node and would get no note.
+  // A pivot table has its totals in both directions, so their names have both a row and a column.
   const summary = names.find(
     (name) => withRow.has(name) && /^(?:(?:grand )?total|all|sum|mean|average|avg|median)$/i.test(name),
   );
