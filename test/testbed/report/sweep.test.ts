@@ -151,6 +151,16 @@ test('the sweep page maps three parameters to the x-axis, the chart lines and th
   expect(positionsOf(page, '.whisker line').length).toBe(pictures * 2 * 3);
 });
 
+test.each([
+  [59_000, 'ms'],
+  [180_000, 'min'],
+])('the sweep page plots a time of %d ms in %s', (time, unit) => {
+  const page = pageOf({ loss: ['0', '5%'] }, ([loss]) => runOf(loss === '0' ? time : Number.POSITIVE_INFINITY));
+  const [chart = ''] = /<figure>.*?<\/figure>/s.exec(page) ?? [];
+  expect(chart).toContain(`>${unit}</text>`);
+  expect(chart.includes(',000</text>')).toBe(unit === 'ms');
+});
+
 test('the sweep page loads no external resources and escapes names', () => {
   const page = pageOf({ strategy: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
   expect(

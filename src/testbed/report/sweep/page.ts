@@ -112,12 +112,17 @@ function metricSection(sweep: SweepMedians, layout: ChartLayout, measure: Displa
   const { parameters, combinations } = sweep;
   const panels = panelsOf(sweep, layout);
   const { name, values, cells } = parameters[layout.across] as SweepParameter;
+  const isLong = (each: CombinationMedians): boolean => {
+    const { value } = measure.estimateOf(each);
+    return value >= 60_000 && Number.isFinite(value);
+  };
+  const [unit, factor] = measure.unit === ' ms' && combinations.some(isLong) ? ['min', 60_000] : [measure.unit, 1];
   const charts = medianCharts(
     { name, labels: values, numbers: numbersOf(cells) },
-    measure.unit.trim(),
+    unit.trim(),
     [...panels].map(([title, inside]) => ({
       description: title === '' ? measure.title : `${measure.title}, ${title}`,
-      points: inside.map((combination) => toPoint(combination, parameters, layout, measure)),
+      points: inside.map((combination) => toPoint(combination, parameters, layout, measure, factor)),
     })),
   );
   const figures = [...panels.keys()].map((title, index) => {
@@ -169,11 +174,13 @@ function renderLegendEntry(name: string, index: number): string {
   return `<span class="symbol">${renderSymbol(index)}${escapeMarkup(name)}</span>`;
 }
 
+/** @param factor Size of the axis unit, in the unit of the metric. */
 function toPoint(
   combination: CombinationMedians,
   parameters: readonly SweepParameter[],
   { across, lines }: ChartLayout,
   measure: DisplayedMetric,
+  factor: number,
 ): MedianPoint {
   const { values, runs } = combination;
   const estimate = measure.estimateOf(combination);
@@ -183,8 +190,8 @@ function toPoint(
   return {
     label: values[across] as string,
     series: lines === undefined ? 0 : (parameters[lines] as SweepParameter).values.indexOf(values[lines] as string),
-    value: estimate.value,
-    interval: estimate.interval,
+    value: estimate.value / factor,
+    interval: estimate.interval && { low: estimate.interval.low / factor, high: estimate.interval.high / factor },
     tooltip: `${describeValues(parameters, values, [...parameters.keys()])}: ${result}; runs: ${runs}`,
   };
 }
