@@ -73,7 +73,9 @@ export function serveEvaluation(load: () => StrategyExports): void {
     ['setInterval', 'every'],
   ] as const)
     globalThis[name] = ((): never => {
-      throw new Error(`${name} does not follow the network's clock; use node.${replacement}(ms, callback)`);
+      throw new Error(
+        `the function ${name} does not follow the network's clock; use node.${replacement}(ms, callback)`,
+      );
     }) as never;
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
     const reply = (message: EvaluationMessage): void => port?.postMessage(message);
@@ -166,7 +168,7 @@ function explainPeers(node: StrategyContext): StrategyContext {
     const isIndex = typeof key === 'string' && /^\d+$/.test(key);
     if (typeof key === 'string' && !Array.isArray(peers) && (isIndex || (key in [] && !(key in peers))))
       throw new Error(
-        `node.peers is not an array; use ${isIndex ? `node.peers.at(${key})` : `[...node.peers].${key}`}`,
+        `the list node.peers is not an array; use ${isIndex ? `node.peers.at(${key})` : `[...node.peers].${key}`}`,
       );
     const value: unknown = Reflect.get(peers, key);
     return typeof value === 'function' ? value.bind(peers) : value;

@@ -290,6 +290,7 @@ test('the editor names the right call for array methods of node.peers and for br
     'Error on line 3',
   );
   await waitForError(page, 'setTimeout', 'use node.after');
+  expect(await resultsOf(page).textContent()).toContain('setTimeout does not follow');
 });
 
 test('a device that is slow outside the strategy is not told about an infinite loop', async ({ server, page }) => {
