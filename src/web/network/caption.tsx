@@ -76,11 +76,14 @@ export function ClockBadge({ session: { model } }: SessionProps) {
   return model.info.value?.speed === 0 ? <Badge icon={Pause}>Clock stopped</Badge> : null;
 }
 
-/** Names the inputs that determine the run. */
+/** Names the inputs that determine the run, and counts the nodes whose place in the graph is not a position. */
 export function RunFacts({ session: { model } }: SessionProps) {
   const info = model.info.value;
   if (info === undefined) return null;
   const facts = [describeShape(info), info.strategy && `Strategy: ${info.strategy}`, `Random seed: ${info.seed}`];
+  const states = model.radioRange === undefined ? [] : model.displayedTopology.states;
+  const unplaced = states.filter((state, node) => state !== 'removed' && model.positionOf(node) === undefined).length;
+  if (unplaced > 0) facts.push(`Bottom rows: ${formatCount(unplaced, 'node')} without a position`);
   return <p class="run-facts quiet">{facts.filter(Boolean).join(' · ')}</p>;
 }
 

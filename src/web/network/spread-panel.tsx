@@ -4,7 +4,7 @@
 import { ChartLine, RotateCcw } from 'lucide-preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { escapeName } from '../../text/escape.js';
-import { formatNumber } from '../../text/format.js';
+import { formatElapsed, formatNumber } from '../../text/format.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
 import { Card } from '../ui/components.js';
 import { useSampled } from '../ui/hooks.js';
@@ -118,13 +118,13 @@ export function describeCoverage({ nodes, others, arrivals, bound }: RumorCovera
   const reached = reachedBy(arrivals, age);
   if (reached < nodes) {
     const possible = bound === undefined ? '' : ` Without faults, it could have reached ${reachedBy(bound, age)}.`;
-    return `Delivered to ${reached} of ${all} after ${formatNumber(age)} ms.${possible}`;
+    return `Delivered to ${reached} of ${all} after ${formatElapsed(age)}.${possible}`;
   }
   const possible =
     bound?.times.length === nodes
-      ? ` The lower bound without faults is ${formatNumber(bound.times.at(-1) ?? 0)} ms.`
+      ? ` The lower bound without faults is ${formatElapsed(bound.times.at(-1) ?? 0)}.`
       : '';
-  return `Delivered to all ${all} in ${formatNumber(arrivals.times.at(-1) ?? 0)} ms.${possible}`;
+  return `Delivered to all ${all} in ${formatElapsed(arrivals.times.at(-1) ?? 0)}.${possible}`;
 }
 
 function reachedBy({ times }: ArrivalCurve, age: number): number {

@@ -193,3 +193,13 @@ test('the replay of a network with a radio range shows the original positions', 
   await page.getByText('The replay matches the original run').waitFor();
   await expect.poll(() => measureProgress(page)).toBe(0.8);
 });
+
+test('the page counts the nodes that it draws without a position', async ({ server: { url }, page }) => {
+  const call = await create(url, { topology: { nodes: 2 }, radioRange: 100 });
+  await page.goto(url);
+  await page.getByText('2 nodes without a position').waitFor();
+  await call('MoveNode', { node: 'n1' });
+  await page.getByText('1 node without a position').waitFor();
+  await call('MoveNode', { node: 'n2' });
+  await page.getByText('without a position').waitFor({ state: 'detached' });
+});

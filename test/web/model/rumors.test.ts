@@ -132,6 +132,7 @@ describe('coverageOf and describeCoverage', () => {
     const rumor = spread();
     rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010);
     const coverage = coverageOf(rumor, UP);
+    expect(describeCoverage({ ...coverage, nodes: 9 }, 143_100)).toContain('after 2 min 23 s.');
     expect(describeCoverage(coverage, -1)).toBe('The message had not been published yet at this point.');
     expect(describeCoverage(coverage, 3_000)).toBe(
       'Delivered to all 4 running nodes in 40 ms. The lower bound without faults is 10 ms.',
