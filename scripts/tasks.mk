@@ -289,7 +289,7 @@ figure-dashboard:
 ## Duration: seconds
 figure-trace-sweep:
 	$(call reject-args)
-	@node scripts/media/trace-sweep.mjs
+	@node studies/measure.mjs scripts/media/trace-sweep.ts
 
 ## Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.
 ## Duration: minutes

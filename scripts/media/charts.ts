@@ -1,4 +1,4 @@
-// The chart functions that the figure scripts use. They load this file with `importTypeScript`.
+// The chart functions that the figure scripts use.
 export * from '../../src/testbed/report/charts/axes.js';
 export * from '../../src/testbed/report/charts/bars.js';
 export * from '../../src/testbed/report/charts/coverage.js';
