@@ -205,8 +205,8 @@ function followNs2Steps(name: string, { start, steps }: Ns2Node, paths: Paths): 
   }
 }
 
-/** Matches an XML comment, which may be unterminated, or a tag with its name and its attributes. */
-const XML_TAG = /<!--[^]*?(?:-->|$)|<(\/?[\w-]+)([\s/][^<>]*)?>/g;
+/** Matches an XML comment, which may be unterminated, a tag with its name and its attributes, or the start of a broken tag. */
+const XML_TAG = /<!--[^]*?(?:-->|$)|<(\/?[\w-]+)([\s/][^<>]*)?>|<(?=\w)/g;
 
 /**
  * Reads SUMO's `--fcd-output`. A vehicle or a person is absent in the time steps that do not list it. The general XML
@@ -240,7 +240,10 @@ function readFloatingCarData(text: string, paths: Paths): void {
       else if (tag === 'timestep') {
         [previous, now] = [now, parseSumoTime(time(attributes))];
         if (now < previous) throw invalidRequest(`the time step at ${now} ms follows the time step at ${previous} ms`);
-      } else if (tag === '/fcd-export' || (tag === 'fcd-export' && attributes.endsWith('/'))) return;
+      } else if (tag === '/fcd-export' || (tag === 'fcd-export' && attributes.endsWith('/'))) {
+        if (!text.includes('<timestep', index)) return;
+        throw invalidRequest('further time steps follow the end of the export; use one file per run of SUMO');
+      } else if (whole === '<') throw invalidRequest('the tag is incomplete; check whether SUMO has finished');
       else if (tag === undefined && whole.includes('<fcd-output.geo value="true"'))
         throw invalidRequest('the positions are longitudes and latitudes; run SUMO without --fcd-output.geo');
     }

@@ -178,6 +178,8 @@ describe('parsePositionTrace', () => {
     [fcd({ 0: vehicle('a', 0) + vehicle('a', 5) }), 'line 6: "a" is listed twice in one time step'],
     [fcd({ 1: vehicle('a', 0) + vehicle('a', 5) }), 'line 6: "a" is listed twice in one time step'],
     [fcd({ '5.0': '', '1.0': '' }), 'line 6: the time step at 1000 ms follows the time step at 5000 ms'],
+    [fcd({ 0: '<vehicle id="a" x="1" y="1"\n', 1: vehicle('a', 0) }), 'line 5: the tag is incomplete'],
+    [fcd({ 0: vehicle('a', 0) }).repeat(2), 'further time steps follow the end of the export'],
     ['<routes/>', "line 1: this XML file is not SUMO's floating car data"],
     [fcd({ 0: '<vehicle id="a" speed="1"/>' }), /^line 5: .* lacks the attribute "x"/],
     ['<!-- <fcd-output.geo value="true"/> -->\n<fcd-export/>', 'run SUMO without --fcd-output.geo'],
