@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { partition, withDuration } from '../../clients/typescript/src/faults.js';
 import { type Node, SendStatus } from '../../clients/typescript/src/index.js';
-import { openNetwork } from '../support/open-network.js';
+import { openNetwork, writeNetworkFile } from '../support/open-network.js';
 
 const CONFIRMED = { destination: 'n3', minReplicas: 2, requestId: 'r' };
 
@@ -128,6 +128,38 @@ test.each(['kill', 'shutdown'] as const)('the send statuses and the order surviv
   await network.awaitConverged();
   expect((await listPrivate(n1)).map(({ sendStatus }) => sendStatus)).toEqual([done, givenUp, done, done, done]);
   expect((await listPrivate(n3)).map(({ text }) => text)).toEqual(['first', 'a', 'b', 'c']);
+});
+
+test('the retry of a given-up message fails, also after the sender has restarted with its disk', async () => {
+  const { n1, n3 } = await openConverged({ topology: 'ring', storage: true });
+  const send = () => n1.send('private', { destination: 'n3', requestId: 'r' });
+  await n3.kill();
+  await send();
+  await send();
+  await n1.giveUp('n3');
+  await expect(send()).rejects.toMatchObject({ reason: 'MESSAGE_DISCARDED' });
+  await n1.restart();
+  await expect(send()).rejects.toMatchObject({ reason: 'MESSAGE_DISCARDED' });
+});
+
+test('the retry of a given-up message that retention has deleted fails, or sends the message again', async () => {
+  const file = writeNetworkFile('nodes: 4\ntopology: ring\nstorage: {retentionSize: 64 kB}');
+  const { network, n1, n3 } = await openConverged({ file, nodes: undefined });
+  const send = () => n1.send('private', { destination: 'n3', requestId: 'r' });
+  await n3.kill();
+  await send();
+  await n1.giveUp('n3');
+  await n1.restart();
+  for (let count = 0; count < 40; count++) {
+    await n1.rpc.sendMessage({ text: 'x'.repeat(8_000) });
+    await network.advance(1_000);
+  }
+  await expect(send()).rejects.toMatchObject({ reason: 'MESSAGE_DISCARDED' });
+  await n3.restart();
+  await n1.restart();
+  await send();
+  await network.awaitConverged();
+  expect(await countCopies(n3)).toBe(1);
 });
 
 test('the course mode refuses a confirmed send', async () => {

@@ -762,7 +762,7 @@ func (EventKind) EnumDescriptor() ([]byte, []int) {
 //     because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
 //     Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message. For a private
 //     message, this node has given the message up or has lost its status, and this error, CLOSED and TIMED_OUT have the metadata
-//     `destination` instead of `id`.
+//     `destination` instead of `id`. The retry of a given-up message fails in this way even without `min_replicas`.
 //   - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
 //   - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
 //     timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
@@ -3621,9 +3621,11 @@ func (x *GiveUpMessagesRequest) GetDestination() string {
 type GiveUpMessagesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of messages that were pending.
-	MessageCount  uint32 `protobuf:"varint,1,opt,name=message_count,json=messageCount,proto3" json:"message_count,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	MessageCount uint32 `protobuf:"varint,1,opt,name=message_count,json=messageCount,proto3" json:"message_count,omitempty"`
+	// The destinations to which the node is still sending private messages, in sorted order.
+	PendingDestinations []string `protobuf:"bytes,2,rep,name=pending_destinations,json=pendingDestinations,proto3" json:"pending_destinations,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *GiveUpMessagesResponse) Reset() {
@@ -3661,6 +3663,13 @@ func (x *GiveUpMessagesResponse) GetMessageCount() uint32 {
 		return x.MessageCount
 	}
 	return 0
+}
+
+func (x *GiveUpMessagesResponse) GetPendingDestinations() []string {
+	if x != nil {
+		return x.PendingDestinations
+	}
+	return nil
 }
 
 // Request message for NodeService.RemovePeer.
@@ -7618,9 +7627,10 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x06_epoch\"\v\n" +
 	"\tHeartbeat\"9\n" +
 	"\x15GiveUpMessagesRequest\x12 \n" +
-	"\vdestination\x18\x01 \x01(\tR\vdestination\"=\n" +
+	"\vdestination\x18\x01 \x01(\tR\vdestination\"p\n" +
 	"\x16GiveUpMessagesResponse\x12#\n" +
-	"\rmessage_count\x18\x01 \x01(\rR\fmessageCount\"-\n" +
+	"\rmessage_count\x18\x01 \x01(\rR\fmessageCount\x121\n" +
+	"\x14pending_destinations\x18\x02 \x03(\tR\x13pendingDestinations\"-\n" +
 	"\x11RemovePeerRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"\x14\n" +
 	"\x12RemovePeerResponse\"N\n" +

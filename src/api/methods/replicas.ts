@@ -150,19 +150,23 @@ export async function awaitAcknowledgment(
     await awaitChange(control, notifier, () => control.query(isOver), wait).finally(removeWaiter);
   }
   if (receipt?.outcome === 'acknowledged') return;
+  if (receipt?.outcome !== 'pending') throw unacknowledgedError(destination, receipt);
   const metadata = { replicaCount: '1', destination };
-  if (receipt?.outcome !== 'pending')
-    throw new PeersterError(
-      'MESSAGE_DISCARDED',
-      `the message may have reached "${destination}", but this node ${receipt === undefined ? 'no longer has its status' : 'has given up waiting for an acknowledgment'}; do not retry this request, and check whether the destination has the message`,
-      metadata,
-    );
   const state = `"${destination}" has not acknowledged the message yet`;
   if (control.query((node) => node.isDraining))
     throw new PeersterError('CLOSED', `the node is stopping, and ${state}`, metadata);
   const buildMessage: ErrorMessageBuilder = (term) =>
     `${state}, and this node keeps trying to deliver it; retry with the same ${term('request_id')} to keep waiting`;
   throw apiError('TIMED_OUT', buildMessage, metadata);
+}
+
+/** Returns the error for a private message that was given up, or whose status is lost if `receipt` is undefined. */
+export function unacknowledgedError(destination: string, receipt: Pick<Receipt, 'outcome'> | undefined): PeersterError {
+  return new PeersterError(
+    'MESSAGE_DISCARDED',
+    `the message may have reached "${destination}", but this node ${receipt === undefined ? 'no longer has its status' : 'has given up waiting for an acknowledgment'}; do not retry this request, and check whether the destination has the message`,
+    { replicaCount: '1', destination },
+  );
 }
 
 /** Returns the error for `min_replicas` on a kind of message that no other node stores or confirms. */

@@ -6,6 +6,8 @@ import { type NodeClientFlags, nodeClientParser, withNodeConnection } from '../c
 import { commanderCommand } from '../parser/commander-command.js';
 import { Argument } from '../parser/declarations.js';
 
+const MAX_LISTED_NAMES = 20;
+
 /** The `peerster give-up NODE` command. */
 export const giveUpCommand = commanderCommand((io) =>
   nodeClientParser(
@@ -15,7 +17,13 @@ export const giveUpCommand = commanderCommand((io) =>
   )
     .addArgument(new Argument('<node>', 'the destination of the messages').nonEmpty().completes('nodes'))
     .action(async (destination: string, flags: NodeClientFlags) => {
-      const count = await withNodeConnection(flags, (node) => node.giveUp(destination));
-      io.out(`gave up ${formatCount(count, 'private message')} to ${escapeName(destination)}\n`);
+      const { messageCount, pendingDestinations } = await withNodeConnection(flags, ({ rpc }) =>
+        rpc.giveUpMessages({ destination }),
+      );
+      io.out(`gave up ${formatCount(messageCount, 'private message')} to ${escapeName(destination)}\n`);
+      if (messageCount > 0 || pendingDestinations.length === 0) return;
+      const names = pendingDestinations.slice(0, MAX_LISTED_NAMES).map((name) => escapeName(name));
+      const rest = pendingDestinations.length - names.length;
+      io.err(`peerster give-up: messages are pending for ${names.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}\n`);
     }),
 );

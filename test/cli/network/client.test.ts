@@ -218,6 +218,10 @@ describe('network server commands', () => {
       0,
       expect.stringMatching(/ TO .* STATUS .*\n.* n1 +n2 +- +pending +psst\n$/),
     ]);
+    expect(await run('give-up', 'N2', '--node', 'n1')).toMatchObject({
+      stdout: 'gave up 0 private messages to N2\n',
+      stderr: 'peerster give-up: messages are pending for n2\n',
+    });
     expect((await run('give-up', 'n2', '--node', 'n1')).stdout).toBe('gave up 1 private message to n2\n');
     expect((await run('messages', '--node', 'n1')).stdout).toMatch(/ n2 +given-up +psst\n$/);
   });

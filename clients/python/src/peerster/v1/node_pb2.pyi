@@ -510,7 +510,7 @@ class SendMessageRequest(_message.Message):
       because this node or too many neighbors have deleted or skipped it. It may have been delivered. Do not retry.
       Metadata: `id`, and `replicaCount`, the number of nodes that are known to still have the message. For a private
       message, this node has given the message up or has lost its status, and this error, CLOSED and TIMED_OUT have the metadata
-      `destination` instead of `id`.
+      `destination` instead of `id`. The retry of a given-up message fails in this way even without `min_replicas`.
     - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
     - RESOURCE_EXHAUSTED (BACKLOG_FULL): The backlog stayed full, or too much data was waiting for the disk, until the
       timeout or the deadline. Nothing was published. Retry after the delay in the google.rpc.RetryInfo. Metadata:
@@ -2103,16 +2103,22 @@ class GiveUpMessagesResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     MESSAGE_COUNT_FIELD_NUMBER: _builtins.int
+    PENDING_DESTINATIONS_FIELD_NUMBER: _builtins.int
     message_count: _builtins.int
     """The number of messages that were pending."""
+    @_builtins.property
+    def pending_destinations(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The destinations to which the node is still sending private messages, in sorted order."""
+
     def __init__(
         self,
         *,
         message_count: _builtins.int = ...,
+        pending_destinations: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message_count", b"message_count"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message_count", b"message_count", "pending_destinations", b"pending_destinations"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
