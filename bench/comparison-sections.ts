@@ -206,7 +206,7 @@ once to a TCP connection. That difference matters most with large messages.
 paths, a bundle has at most \`maxBundleBytes\`, because the loss of one IP fragment loses the whole datagram. To show
 how much of the rate depends on loopback, a second Peerster cluster runs in the same turns and gossips through the
 address of a network interface. Its nodes send small bundles, although the datagrams still do not leave the machine. On a path that drops IP fragments, Peerster
-[splits the packets itself](../reference/protocol.md#u-datagram-size), and pays for still more datagrams.
+[splits the packets itself](../reference/extensions.md#u-datagram-size), and pays for still more datagrams.
 The gain can also need a large receive buffer. This machine allows 4 MiB (\`net.core.rmem_max\`), whereas the default limit
 of Linux has room for only three large datagrams.
 

@@ -35,7 +35,7 @@ const SECTIONS = {
   Reference: inDirectory(
     'reference',
     `api cli settings network-file grading-file figures report-formats python-client go-client typescript-client
-    protocol stdio-protocol vectors units input-limits compatibility glossary`,
+    protocol extensions stdio-protocol vectors units input-limits compatibility glossary`,
   ),
   Studies: inDirectory(
     'studies',

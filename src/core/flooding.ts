@@ -1,6 +1,6 @@
 // Floods a request to the nodes within its hop limit, so that a node can find a destination to which it has no route
 // (unicast/route-repair.ts) or a file (search/searches.ts).
-// See R14 to R16 and R23 to R26 in docs/reference/protocol.md.
+// See R14 to R16 and R23 to R26 in docs/reference/extensions.md.
 //
 // Each node records the neighbor that delivered a request (its upstream neighbor), and forwards the request to its
 // other neighbors. The destination of a RouteRequest sends a RouteReply, which travels upstream, and each node records

@@ -1,6 +1,7 @@
 // Keeps clusters and protocol versions apart. A node drops a datagram of another cluster or version, and does not learn
-// its source as a peer (N3 to N5 in docs/reference/protocol.md). An unencrypted datagram states its cluster and version
-// in its envelope (envelope.ts). The datagrams of a node with a cluster key start with the cluster header instead:
+// its source as a peer (N3 to N5 in docs/reference/extensions.md). An unencrypted datagram states its cluster and
+// version in its envelope (envelope.ts). The datagrams of a node with a cluster key start with the cluster header
+// instead:
 //
 //   0x07 | format (1 byte) | name length (1 byte) | cluster name | payload
 //

@@ -1,5 +1,5 @@
 // Converts between a node's mode and the cluster name that datagrams and data directories carry. See "Clusters" in
-// docs/reference/protocol.md.
+// docs/reference/extensions.md.
 
 import { COURSE_MODE, clusterMode, type NodeMode, PLAIN_MODE } from '../core/protocol/node-mode.js';
 

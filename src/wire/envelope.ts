@@ -1,4 +1,4 @@
-// The envelope that carries every unencrypted packet outside the course mode (N2 in docs/reference/protocol.md):
+// The envelope that carries every unencrypted packet outside the course mode (N2 in docs/reference/extensions.md):
 //
 //   GossipPacket { cluster: "red", packet: GossipPacket { ... } }
 //

@@ -1,5 +1,5 @@
 // Splits packets that are too large for a path into fragments, and reassembles them. See "Datagram size" in
-// docs/reference/protocol.md.
+// docs/reference/extensions.md.
 //
 // Fragments are neither acknowledged nor retransmitted. Instead, the core retransmits the whole packet as usual. A
 // packet's ID is a hash of its bytes, and it is always cut at the same offsets, so the receiver can combine the

@@ -1,5 +1,5 @@
 // Keeps datagrams within the size that the path to each peer carries. See "Datagram size" in
-// docs/reference/protocol.md. The design follows packetization layer path MTU discovery (RFC 8899).
+// docs/reference/extensions.md. The design follows packetization layer path MTU discovery (RFC 8899).
 //
 // Many paths drop IP fragments without any error. A node therefore sends a Peerster peer at most `SAFE_PACKET_BYTES` in
 // one datagram, and splits larger packets (fragments.ts). While larger packets are being sent, the node also sends

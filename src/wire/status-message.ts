@@ -59,7 +59,7 @@ const WANT_KNOWN = 0b110;
 /**
  * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are mutually
  * exclusive, if it has more than one purpose, or if it has a History message of an unknown kind. The purposes are a
- * route, a capability query, a challenge, a response, fingerprints and history (X9 in docs/reference/protocol.md).
+ * route, a capability query, a challenge, a response, fingerprints and history (X9 in docs/reference/extensions.md).
  */
 export function readStatus(reader: ProtobufReader): StatusPacket | DropReason {
   const wants: Want[] = [];

@@ -10,18 +10,16 @@ import {
 } from '../../src/coursework/conformance/checks/all.js';
 import { REQUIREMENT_SOURCES } from '../../src/testbed/scenario/programs/courses/peerster.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
+import { SPECIFIED_REQUIREMENTS } from '../support/specification.js';
 
-const protocol = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
 const goMutants = readFileSync(new URL('../fixtures/go-node/mutants.go', import.meta.url), 'utf8');
 const checked = new Set([
   ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
   ...Object.keys(PASSIVELY_CHECKED_REQUIREMENTS),
 ]);
 
-test('the conformance checker lists the same requirements as docs/reference/protocol.md, in the same order', () => {
-  expect(REQUIREMENTS).toEqual(
-    [...protocol.matchAll(/^- \*\*([A-Z]\d+)\.\*\*/gm)].map(([, requirement]) => requirement),
-  );
+test('the conformance checker lists the same requirements as the specification, in the same order', () => {
+  expect(REQUIREMENTS).toEqual(SPECIFIED_REQUIREMENTS);
 });
 
 test('no checked requirement is also listed in UNCHECKED_REQUIREMENTS', () => {

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { CONFORMANCE_CHECKS, PASSIVELY_CHECKED_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
 import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, sectionLink } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
+import { SECTIONS } from '../support/specification.js';
 
 const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');
 const index = read('docs/guides/write-a-node/README.md');
@@ -26,11 +27,8 @@ test("the guide's index lists the chapters in order, with their requirement coun
   );
 });
 
-test('the section names in PROTOCOL_SECTIONS match the headings in docs/reference/protocol.md', () => {
-  const headings = [...read('docs/reference/protocol.md').matchAll(/^## ([A-Z])\. (.*)$/gm)];
-  expect(Object.entries(PROTOCOL_SECTIONS)).toEqual(
-    headings.map(([, letter, title = '']) => [letter, `${title.charAt(0).toLowerCase()}${title.slice(1)}`]),
-  );
+test('PROTOCOL_SECTIONS has the titles, the order and the links of the sections of the specification', () => {
+  expect(Object.keys(PROTOCOL_SECTIONS).map(sectionLink)).toEqual(SECTIONS.map(({ link }) => link));
 });
 
 describe.each(GUIDE_CHAPTERS)('chapter $name', ({ name, requirements }) => {

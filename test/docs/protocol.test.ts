@@ -1,5 +1,5 @@
-// Checks that the protocol specification (docs/reference/protocol.md) is internally consistent and agrees with the
-// code.
+// Checks that the protocol specification (docs/reference/protocol.md and extensions.md) is internally consistent and
+// agrees with the code.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -18,11 +18,8 @@ import { FULL_MATCH_THRESHOLD, INITIAL_SEARCH_BUDGET, MAX_SEARCH_BUDGET } from '
 import { RETURN_ROUTE_TIMEOUT_MS } from '../../src/core/unicast/routing-table.js';
 import { LOOPBACK_BUNDLE_BYTES } from '../../src/wire/endpoint.js';
 import { sourcesIn } from '../architecture/sources.js';
+import { SPECIFIED_REQUIREMENTS as requirements, SECTIONS, SPECIFICATION as text } from '../support/specification.js';
 
-const text = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
-const requirements = [...text.matchAll(/^- \*\*([A-Z])(\d+)\.\*\*/gm)].map(
-  ([, section, number]) => `${section}${number}`,
-);
 const headings = [...text.matchAll(/^## ([A-Z])\. (.*)$/gm)];
 
 describe('docs/reference/protocol.md', () => {
@@ -33,19 +30,19 @@ describe('docs/reference/protocol.md', () => {
       counts.set(section, (counts.get(section) ?? 0) + 1);
       expect(requirement).toBe(`${section}${counts.get(section)}`);
     }
-    expect([...counts.keys()]).toEqual(headings.map(([, letter]) => letter));
+    expect([...counts.keys()]).toEqual(SECTIONS.map(({ letter }) => letter));
   });
 
   test('the specification refers only to requirements and sections that exist', () => {
     const cited = [...text.matchAll(/\b([A-Z]\d+)\b(?!\.\*\*)/g)].map(([, requirement]) => requirement as string);
     expect(cited.filter((requirement) => !requirements.includes(requirement))).toEqual([]);
-    const links = [...text.matchAll(/\]\(#([^)]+)\)/g)].map(([, anchor]) => anchor as string);
-    expect(links.toSorted()).toEqual(headings.map(([, letter, title]) => anchorOf(`${letter} ${title}`)).toSorted());
+    const anchors = SECTIONS.map(({ link }) => link.slice(link.indexOf('#') + 1));
+    expect(anchors.toSorted()).toEqual(headings.map(([, letter, title]) => anchorOf(`${letter} ${title}`)).toSorted());
   });
 
   test('source files cite only requirements and sections that exist in the specification', () => {
     const lines = sourcesIn('src').flatMap(
-      ({ text: source }) => source.match(/^.*docs\/reference\/protocol\.md.*$/gm) ?? [],
+      ({ text: source }) => source.match(/^.*docs\/reference\/(?:protocol|extensions)\.md.*$/gm) ?? [],
     );
     const cited = lines.flatMap((line) => line.match(/\b[A-Z]\d*\b|§\d*/g) ?? []);
     expect(cited).toContain('I5');

@@ -34,7 +34,7 @@ export const protobufFileName = "peerster/v1/gossip.proto";
  */
 
 /**
- * The bits of `StatusPacket.capabilities` and `Handshake.capabilities`. See section X of docs/reference/protocol.md.
+ * The bits of `StatusPacket.capabilities` and `Handshake.capabilities`. See section X of docs/reference/extensions.md.
  * In the default mode, a node treats every peer as if it had announced BUNDLES, ROUTES, HISTORY and FRAGMENTS.
  *
  * Do not reuse the retired bit 0x4, which nodes ignore.
@@ -1055,7 +1055,7 @@ export interface SearchResult {
 
 /**
  * The additional fields of a rumor that was published in the default mode. See "Epochs and expiry" in
- * docs/reference/protocol.md.
+ * docs/reference/extensions.md.
  */
 export interface ClusterFields {
   /** The publication time according to the origin's clock, in milliseconds since 1970-01-01 UTC. */
@@ -1110,7 +1110,7 @@ export interface RumorBundle {
   checkpoint: Checkpoint | undefined;
 }
 
-/** Maintains a broadcast tree for each origin. See X12 to X17 in docs/reference/protocol.md. */
+/** Maintains a broadcast tree for each origin. See X12 to X17 in docs/reference/extensions.md. */
 export interface TreeStatus {
   /** The sender's state for each origin that this update covers. */
   entries: TreeEntry[];
@@ -1169,7 +1169,7 @@ export interface StatusRange {
 
 /**
  * Summarizes a version vector as hashes of name ranges, so that two nodes can find differences without exchanging the
- * whole vector. See X18 in docs/reference/protocol.md.
+ * whole vector. See X18 in docs/reference/extensions.md.
  */
 export interface Fingerprints {
   /**
@@ -1206,7 +1206,7 @@ export interface RangeFingerprint {
 }
 
 /**
- * Lets a node catch up with origins whose oldest rumors are gone. See section H of docs/reference/protocol.md.
+ * Lets a node catch up with origins whose oldest rumors are gone. See section H of docs/reference/extensions.md.
  *
  * Do not reuse field 4. Builds before 1.0 send a varint with that number in a list request, and receivers skip it.
  */
@@ -1248,7 +1248,7 @@ export interface HistoryRange {
 
 /**
  * A checkpoint, which asks which rumors and numbered packets have arrived, or the report that answers it. See "Streams"
- * in docs/reference/protocol.md.
+ * in docs/reference/extensions.md.
  */
 export interface Checkpoint {
   /** Number of the checkpoint, which the report repeats. A report with the number 0 answers a `members` packet. */
@@ -1309,7 +1309,7 @@ export interface IdRange {
   to?: number | undefined;
 }
 
-/** A query about what a node has received and saved, or the answer. See X26 in docs/reference/protocol.md. */
+/** A query about what a node has received and saved, or the answer. See X26 in docs/reference/extensions.md. */
 export interface ProgressMessage {
   /** One entry per origin, and at most 128. */
   origins: ProgressEntry[];
@@ -1359,7 +1359,7 @@ export interface MessageRange {
 
 /**
  * Lets the holder of a unicast packet detect a broken route and use a discovered path. The holder is the first node on
- * the route that has the routes capability. See "Route repair" in docs/reference/protocol.md.
+ * the route that has the routes capability. See "Route repair" in docs/reference/extensions.md.
  */
 export interface RouteHeader {
   /** A random number that a RouteAck echoes, or 0 if the holder wants no acknowledgment. */
@@ -1408,8 +1408,8 @@ export interface RouteAck {
 }
 
 /**
- * Repairs the losses of a flood and detects its end. See "Confirmed floods" in docs/reference/protocol.md. Fields that
- * are zero may be omitted.
+ * Repairs the losses of a flood and detects its end. See "Confirmed floods" in docs/reference/extensions.md. Fields
+ * that are zero may be omitted.
  */
 export interface FloodStatus {
   /** The ID of the RouteRequest or SearchRequest. */
@@ -1443,7 +1443,7 @@ export interface DataBlock {
 
 /**
  * One step of opening a member link, which is a monitored connection between two members of a cluster. See section J of
- * docs/reference/protocol.md. Fields that are zero or empty may be omitted.
+ * docs/reference/extensions.md. Fields that are zero or empty may be omitted.
  */
 export interface Handshake {
   /**
@@ -1512,7 +1512,7 @@ export interface Keepalive {
     | undefined;
   /**
    * The hash of the sender's member table, which is the XOR of the hashes of its live records. A record is live if its
-   * member is reachable over member links and the record is not stale. See V4 in docs/reference/protocol.md.
+   * member is reachable over member links and the record is not stale. See V4 in docs/reference/extensions.md.
    */
   hash?:
     | number
@@ -1531,7 +1531,7 @@ export interface Keepalive {
 
 /**
  * Synchronizes the member tables at the two ends of a member link. See "The member table" in
- * docs/reference/protocol.md.
+ * docs/reference/extensions.md.
  */
 export interface MemberUpdate {
   /** Records that the receiver may be missing. */
@@ -1599,7 +1599,7 @@ export interface MemberTag {
   value?: string | undefined;
 }
 
-/** Carries one piece of an encoded GossipPacket. See "Datagram size" in docs/reference/protocol.md. */
+/** Carries one piece of an encoded GossipPacket. See "Datagram size" in docs/reference/extensions.md. */
 export interface Fragment {
   /** The 32-bit FNV-1a hash of the whole encoded packet. */
   id?:

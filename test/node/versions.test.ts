@@ -1,4 +1,4 @@
-// Tests how a node treats the peers of a later release (N8 to N10 in docs/reference/protocol.md).
+// Tests how a node treats the peers of a later release (N8 to N10 in docs/reference/extensions.md).
 
 import { createHmac, hkdfSync } from 'node:crypto';
 import { createSocket } from 'node:dgram';

@@ -1,4 +1,4 @@
-// Simulates best-effort messages in whole networks (M9 to M11 in docs/reference/protocol.md).
+// Simulates best-effort messages in whole networks (M9 to M11 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES, defaultStrategy } from '../../src/core/dissemination/built-in-strategies.js';

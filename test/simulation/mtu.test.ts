@@ -1,4 +1,4 @@
-// Simulates paths that drop large datagrams (section U of docs/reference/protocol.md).
+// Simulates paths that drop large datagrams (section U of docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';

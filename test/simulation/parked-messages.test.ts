@@ -1,4 +1,4 @@
-// Tests how private messages wait for an absent destination (R27 in docs/reference/protocol.md).
+// Tests how private messages wait for an absent destination (R27 in docs/reference/extensions.md).
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { RouteRepairStep } from '../../src/core/protocol/events.js';

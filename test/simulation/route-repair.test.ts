@@ -1,4 +1,4 @@
-// Simulates route repair in whole networks (R13 to R19 in docs/reference/protocol.md).
+// Simulates route repair in whole networks (R13 to R19 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';

@@ -1,6 +1,6 @@
 // The exchanges between neighbors that keep no state. A node immediately answers an address challenge by
 // echoing its value, a poll with the requested version vector entries, and a capability query with a Status (X11 and
-// X25 in docs/reference/protocol.md).
+// X25 in docs/reference/extensions.md).
 
 import type { NodeComponents } from '../delivery/components.js';
 import type { Peer } from '../protocol/context.js';

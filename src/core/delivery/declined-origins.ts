@@ -2,7 +2,7 @@
 // `DeclinedOrigins` keeps a node from sending those rumors again after every Status.
 //
 // In the default mode, nodes with different retention can differ in thousands of origins for good. A peer that has
-// removed origins therefore declines each of them once, up to an exact ID (T10 in docs/reference/protocol.md). The
+// removed origins therefore declines each of them once, up to an exact ID (T10 in docs/reference/extensions.md). The
 // fingerprints for that peer leave those origins out, so the fingerprints of two idle neighbors match.
 
 import type { Context, Peer } from '../protocol/context.js';

@@ -1,5 +1,5 @@
 // Answers the checkpoints in which a neighbor asks what this node has received and saved (X27 in
-// docs/reference/protocol.md). progress-requester.ts is the other end.
+// docs/reference/extensions.md). progress-requester.ts is the other end.
 //
 // Invariant: a report confirms only messages that this node can still serve, and only after they are as durable as the
 // node's sync mode makes its own messages.

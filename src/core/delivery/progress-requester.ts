@@ -3,7 +3,7 @@
 //
 // Callers tend to wait when the neighbors are already slow, so asking must not add much load. One query per neighbor
 // therefore asks for everything that any caller lacks. It is repeated with exponential backoff if it is lost or brings
-// no progress (X26 in docs/reference/protocol.md). A query lists:
+// no progress (X26 in docs/reference/extensions.md). A query lists:
 // - the origins that have a backlog, for which the neighbor states what it has received.
 // - the ranges of messages for which `min_replicas` calls wait, which the neighbor confirms once it has saved them.
 // A course node does not understand queries. It is sent a rumor instead, which it acknowledges with a Status.

@@ -1,5 +1,5 @@
 // Counts the neighbors that have saved this node's messages, which implements `min_replicas` (X28 in
-// docs/reference/protocol.md).
+// docs/reference/extensions.md).
 //
 // A version vector cannot prove that a message is saved. The neighbor may not have written the message to disk, may
 // have skipped it with a gap, or may have another message under the same ID. A Peerster neighbor therefore counts only

@@ -27,7 +27,7 @@ export function fullStatusFor(parts: NodeComponents, peer: Peer, first: readonly
 /**
  * Returns an address challenge if one is due, and otherwise a poll. A peer that supports extensions replies
  * immediately, which reveals its capabilities. Other implementations see only the version vector (X11 in
- * docs/reference/protocol.md).
+ * docs/reference/extensions.md).
  */
 export function challengeStatusFor(parts: NodeComponents, peer: Peer): StatusContent {
   const status = fullStatusFor(parts, peer);

@@ -1,5 +1,5 @@
 // Range-based set reconciliation of large version vectors (Meyer 2022, "Range-based set reconciliation"). See X18 to
-// X20 in docs/reference/protocol.md. `Reconciliation` implements the exchange, and `VectorFingerprinter` computes its
+// X20 in docs/reference/extensions.md. `Reconciliation` implements the exchange, and `VectorFingerprinter` computes its
 // fingerprints.
 //
 // An attacker could choose origin names that make two different vectors collide, so the hash has a random salt. A node

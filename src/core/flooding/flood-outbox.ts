@@ -1,4 +1,4 @@
-// Sends the requests and queries of floods within the node's rate limits (R26 in docs/reference/protocol.md). A node
+// Sends the requests and queries of floods within the node's rate limits (R26 in docs/reference/extensions.md). A node
 // turns one received request into a packet for each neighbor, so without a limit, a few floods could overload a hub.
 // Responses and route replies go to a single neighbor, and ../flooding.ts sends them directly.
 

@@ -1,4 +1,4 @@
-// Remembers which neighbors have offered rumors that this node is missing (H3 in docs/reference/protocol.md).
+// Remembers which neighbors have offered rumors that this node is missing (H3 in docs/reference/extensions.md).
 //
 // An overloaded neighbor answers late and may lose its member link, so an offer has no timeout. It stands until the
 // neighbor replaces it or is no longer alive. `History` also disregards the offer of a non-member that ignores its

@@ -1,4 +1,4 @@
-// Answers the history requests of other nodes (H2 in docs/reference/protocol.md). These functions keep no state. See
+// Answers the history requests of other nodes (H2 in docs/reference/extensions.md). These functions keep no state. See
 // history.ts for the requesting side and an example.
 //
 //   Request  Reply

@@ -1,4 +1,4 @@
-// Fetches the rumors that are damaged in this node's log or lost from it (H10 in docs/reference/protocol.md).
+// Fetches the rumors that are damaged in this node's log or lost from it (H10 in docs/reference/extensions.md).
 //
 // The node works through the holes of each origin in passes, one `Request` at a time. A request asks the neighbors and
 // then the other members. It ends when the rumor arrives, when all of them have denied having it, or after a timeout.

@@ -1,4 +1,4 @@
-// Keeps neighbors from sending the origins that this node has removed (T10 in docs/reference/protocol.md).
+// Keeps neighbors from sending the origins that this node has removed (T10 in docs/reference/extensions.md).
 //
 // A node removes an expired or evicted origin from its version vector, and keeps a tombstone with the next ID. To a
 // neighbor that still has the origin, the node then looks as if it had never received those rumors.

@@ -1,5 +1,5 @@
-// Address checks (J14 and J15 in docs/reference/protocol.md). An address check is a handshake that asks which member is
-// at an address, and opens no link.
+// Address checks (J14 and J15 in docs/reference/extensions.md). An address check is a handshake that asks which member
+// is at an address, and opens no link.
 //
 // A member cannot test its own published address, because the result depends on where the packet comes from. Its
 // neighbors test the address instead, if the member's packets arrive from a different one. A neighbor whose check fails

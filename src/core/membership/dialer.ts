@@ -1,4 +1,4 @@
-// The initiating side of the link handshake (J2 in docs/reference/protocol.md).
+// The initiating side of the link handshake (J2 in docs/reference/extensions.md).
 //
 //   dialer     hello      ->   listener     The listener stores nothing.
 //              <-  challenge                The dialer now knows that packets pass in both directions.

@@ -1,4 +1,4 @@
-// The established links of a member, and the keepalives that monitor them (J5 to J7 in docs/reference/protocol.md).
+// The established links of a member, and the keepalives that monitor them (J5 to J7 in docs/reference/extensions.md).
 //
 // A link is confirmed by every new keepalive that echoes a recent stamp of this node, so a replayed keepalive does not
 // keep a link alive. If a link works in only one direction, the end that receives nothing closes it. If a neighbor is

@@ -1,4 +1,4 @@
-// The addresses at which members were lost, and the order in which to dial them (V13 in docs/reference/protocol.md).
+// The addresses at which members were lost, and the order in which to dial them (V13 in docs/reference/extensions.md).
 //
 // A lost member may be on the other side of a partition, so its address is dialed until one of these things happens:
 //

@@ -1,5 +1,5 @@
 // Decides which members of a cluster are alive, although each node is in contact with just a few neighbors. The method
-// is link state, after OSPF (RFC 2328) and DNCP (RFC 7787). See section V of docs/reference/protocol.md.
+// is link state, after OSPF (RFC 2328) and DNCP (RFC 7787). See section V of docs/reference/extensions.md.
 //
 // Each member floods one record, which describes the member itself and lists its member links ("links" in this
 // directory). Every node builds a graph from the links that the records at both ends list, and searches it. No node

@@ -1,4 +1,5 @@
-// Decides whether this node may keep its name if another member has the same name (V11 in docs/reference/protocol.md).
+// Decides whether this node may keep its name if another member has the same name (V11 in
+// docs/reference/extensions.md).
 //
 // Two reachable epochs with one name are usually no conflict. The node has restarted, and its crashed epoch stays
 // reachable until that epoch's neighbors notice the crash. A node therefore gives up its name only if the other epoch,

@@ -1,5 +1,5 @@
 // Finds the links that a member with too many neighbors can close without splitting the cluster (J12 in
-// docs/reference/protocol.md).
+// docs/reference/extensions.md).
 //
 // A link is redundant if another path connects its ends. Two members that shed links at the same time could each rely
 // on the other's link, so the path must avoid every overfull member with a higher epoch. The member with the lowest

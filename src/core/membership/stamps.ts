@@ -1,4 +1,4 @@
-// The nonces of link packets (J1 in docs/reference/protocol.md).
+// The nonces of link packets (J1 in docs/reference/extensions.md).
 //
 // A stamp is this node's clock plus a secret offset that depends on the recipient's address. A packet that echoes a
 // stamp therefore proves that its sender receives packets at that address, and shows how long ago it received one. Like

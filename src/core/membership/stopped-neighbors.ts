@@ -1,4 +1,4 @@
-// The neighbors that have stopped gracefully, and when to dial them again (J11 in docs/reference/protocol.md).
+// The neighbors that have stopped gracefully, and when to dial them again (J11 in docs/reference/extensions.md).
 //
 // Suppose that B has joined A with a Join call, and then restarts without a disk. B has no address to dial, so the two
 // find each other only if A dials B. The address may have passed to an unrelated node in the meantime, so the request

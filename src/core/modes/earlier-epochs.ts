@@ -1,5 +1,5 @@
 // Fetches the earlier epochs of a node that has no record of them, before the node publishes its first message (T19 in
-// docs/reference/protocol.md). That message can then name its predecessor, which keeps the epochs in order at every
+// docs/reference/extensions.md). That message can then name its predecessor, which keeps the epochs in order at every
 // node.
 //
 // The node polls its peers for its own name as soon as it has peers, so the answers usually precede the first message. A

@@ -1,4 +1,4 @@
-// Expiry of origins in the default mode. See "Epochs and expiry" in docs/reference/protocol.md.
+// Expiry of origins in the default mode. See "Epochs and expiry" in docs/reference/extensions.md.
 //
 // An origin is silent if its newest rumor is older than the `originExpiry` setting. A silent origin is replicated like
 // any other origin while the node retains one of its messages, and is then replaced with a tombstone.

@@ -1,5 +1,5 @@
 // Recognizes a message that a client has published twice, because it retried a request at a node that had lost its
-// record of the first attempt (T7 in docs/reference/protocol.md).
+// record of the first attempt (T7 in docs/reference/extensions.md).
 //
 // Both copies are ordinary rumors, which nodes store and forward. Each node hides the copy that it accepts second.
 

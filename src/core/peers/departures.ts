@@ -1,5 +1,5 @@
 // Detects which discovered peers have departed, and finds them again if they return. See P10 to P13 in
-// docs/reference/protocol.md. Only the default mode runs this component.
+// docs/reference/extensions.md. Only the default mode runs this component.
 //
 // A discovered peer is in one of three states:
 //

@@ -1,4 +1,4 @@
-// Measures the round-trip time to peers while they stop gracefully (X30 in docs/reference/protocol.md).
+// Measures the round-trip time to peers while they stop gracefully (X30 in docs/reference/extensions.md).
 //
 // In a rolling restart, A stops and B stops right afterwards. Without disks, B must wait until A is back, or the log is
 // lost. Reconnecting takes A several round trips, so B needs an estimate, and `Neighbor.rtt` often has no sample.

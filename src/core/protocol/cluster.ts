@@ -1,4 +1,4 @@
-// The cluster header and its format byte. See "Clusters" in docs/reference/protocol.md.
+// The cluster header and its format byte. See "Clusters" in docs/reference/extensions.md.
 
 /**
  * The cluster and the format of a datagram. Without a cluster key, they are stated by the envelope, a GossipPacket that

@@ -1,4 +1,4 @@
-// Epochs, which give a node a new sequence of rumor IDs at every start (T1 in docs/reference/protocol.md).
+// Epochs, which give a node a new sequence of rumor IDs at every start (T1 in docs/reference/extensions.md).
 //
 // Inside the core and on the wire, a name and an epoch together are one ordinary origin string. The separator is a
 // control character, which a node name cannot contain. An origin without an epoch is just the node's name.

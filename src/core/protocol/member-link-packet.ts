@@ -1,4 +1,4 @@
-// The packets that open, monitor and close member links (section J of docs/reference/protocol.md).
+// The packets that open, monitor and close member links (section J of docs/reference/extensions.md).
 
 /** The values of `Handshake.type`. */
 export const HandshakeType = {

@@ -374,8 +374,8 @@ export abstract class OriginTable {
   private restoreGap({ origin: name, firstId, lastId }: LoggedGap, introducer: Peer | undefined): void {
     const origin = this.getOrAddWithoutQuota(name, introducer);
     origin.continueAt(lastId + 1, undefined);
-    // A node must keep serving the messages before a gap (H6 in docs/reference/protocol.md), so the gap becomes a hole
-    // in its history. If there are no such messages, the history starts after the gap.
+    // A node must keep serving the messages before a gap (H6 in docs/reference/extensions.md), so the gap becomes a
+    // hole in its history. If there are no such messages, the history starts after the gap.
     const hasEarlierMessages = origin.hasMessages && firstId > origin.firstRetainedId;
     if (hasEarlierMessages) origin.setHole({ from: firstId, to: lastId + 1 }, 'skipped');
     else origin.evictThrough(lastId);

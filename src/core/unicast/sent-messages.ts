@@ -1,4 +1,4 @@
-// The send status of the private messages that this node has logged (docs/reference/protocol.md, M14).
+// The send status of the private messages that this node has logged (docs/reference/extensions.md, M14).
 //
 // Almost all messages are acknowledged, so only the positions of the others are kept, in memory and on the disk.
 

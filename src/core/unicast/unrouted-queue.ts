@@ -1,6 +1,6 @@
-// Keeps a node's own best-effort messages until they have a next hop (docs/reference/protocol.md, M11), as an IP stack
-// keeps datagrams during address resolution (RFC 4861, section 7.2.2). A node that has just started has no routes, so
-// it would otherwise always lose its first messages.
+// Keeps a node's own best-effort messages until they have a next hop (docs/reference/extensions.md, M11), as an IP
+// stack keeps datagrams during address resolution (RFC 4861, section 7.2.2). A node that has just started has no
+// routes, so it would otherwise always lose its first messages.
 
 import type { Context } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';

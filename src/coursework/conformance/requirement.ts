@@ -104,7 +104,7 @@ export function createFailedPrerequisiteError(requirement: keyof typeof PREREQUI
 }
 
 /**
- * Titles of the sections of docs/reference/protocol.md, in document order, keyed by the first letter of their
+ * Titles of the sections that docs/reference/protocol.md lists, in that order, keyed by the first letter of their
  * requirement IDs.
  */
 export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
@@ -134,10 +134,14 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   E: 'why a datagram is dropped',
 };
 
-/** Returns the link to the section of docs/reference/protocol.md that defines a requirement. */
+/** The sections that are in docs/reference/extensions.md. */
+const EXTENSION_SECTIONS = ['X', 'N', 'T', 'J', 'V', 'U', 'Z', 'L', 'H'];
+
+/** Returns the link to the section of the specification that defines a requirement. */
 export function sectionLink(requirement: string): string {
   const letter = requirement.charAt(0);
-  return `docs/reference/protocol.md#${letter.toLowerCase()}-${(PROTOCOL_SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
+  const page = EXTENSION_SECTIONS.includes(letter) ? 'extensions' : 'protocol';
+  return `docs/reference/${page}.md#${letter.toLowerCase()}-${(PROTOCOL_SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
 }
 
 /** A chapter of docs/guides/write-a-node. */

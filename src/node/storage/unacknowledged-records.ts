@@ -1,4 +1,4 @@
-// Stores which of this node's private messages are pending or were given up (docs/reference/protocol.md, M14).
+// Stores which of this node's private messages are pending or were given up (docs/reference/extensions.md, M14).
 //
 // Each such message has a metadata record, which every snapshot repeats. The record therefore goes when retention has
 // deleted the message. If the message is still pending, the next start must warn about it, so one record per destination

@@ -1,5 +1,5 @@
-// Checks the seed addresses that no member publishes (J16 in docs/reference/protocol.md). Such an address may belong to
-// a load balancer, which can introduce the nodes to each other in groups that never meet.
+// Checks the seed addresses that no member publishes (J16 in docs/reference/extensions.md). Such an address may belong
+// to a load balancer, which can introduce the nodes to each other in groups that never meet.
 //
 // Connection tracking sends all datagrams of a flow to one backend, and the keepalives of a member link never let the
 // flow expire. Each address check therefore uses a new socket, and so a new source port.

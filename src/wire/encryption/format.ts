@@ -1,4 +1,4 @@
-// The layout of the datagrams in an encrypted cluster. See "Encryption" in docs/reference/protocol.md.
+// The layout of the datagrams in an encrypted cluster. See "Encryption" in docs/reference/extensions.md.
 //
 //   hello:         0x07 0x02 | name length | cluster name | initiator's nonce | padding | MAC
 //   hello reply:   0x07 0x03 | responder's nonce | cookie | address digest | MAC

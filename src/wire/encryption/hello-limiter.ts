@@ -1,4 +1,4 @@
-// Limits the replies that copies of one hello can cause (Z14 in docs/reference/protocol.md).
+// Limits the replies that copies of one hello can cause (Z14 in docs/reference/extensions.md).
 //
 // Anyone can replay a hello from a spoofed address. A budget per source address would therefore let an outsider use up
 // a member's budget, and a global budget would let it lock out all members. Only a holder of the cluster key can create

@@ -1,4 +1,4 @@
-// Tests capability negotiation and partial version vectors (section X of docs/reference/protocol.md). Most tests run
+// Tests capability negotiation and partial version vectors (section X of docs/reference/extensions.md). Most tests run
 // the course mode, because only its peers can lack extensions, and the tree strategy acknowledges with tree entries.
 
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// Tests flow control, retransmission and catch-up (section L of docs/reference/protocol.md).
+// Tests flow control, retransmission and catch-up (section L of docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { nodeNameOf } from '../../../src/core/protocol/epoch.js';

@@ -1,4 +1,4 @@
-// Tests confirmations and replica counts (X26 to X28 in docs/reference/protocol.md).
+// Tests confirmations and replica counts (X26 to X28 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';

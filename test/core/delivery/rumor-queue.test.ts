@@ -1,5 +1,5 @@
 // Tests which origins of a sender's queue get a cursor, and which rumors may overtake backfill (L14 in
-// docs/reference/protocol.md).
+// docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import type { NodeComponents } from '../../../src/core/delivery/components.js';

@@ -1,4 +1,4 @@
-// Tests both ends of a stream at a single node (L10 to L14 in docs/reference/protocol.md).
+// Tests both ends of a stream at a single node (L10 to L14 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import type { NodeComponents } from '../../../src/core/delivery/components.js';

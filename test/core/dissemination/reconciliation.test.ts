@@ -1,4 +1,4 @@
-// Tests range-based reconciliation of large version vectors (X18 to X20 in docs/reference/protocol.md).
+// Tests range-based reconciliation of large version vectors (X18 to X20 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { VectorFingerprinter } from '../../../src/core/dissemination/reconciliation.js';

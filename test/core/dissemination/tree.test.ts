@@ -1,4 +1,4 @@
-// Tests the tree dissemination strategy at a single node (X12 to X17 in docs/reference/protocol.md).
+// Tests the tree dissemination strategy at a single node (X12 to X17 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/context.js';

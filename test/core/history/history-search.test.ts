@@ -1,4 +1,4 @@
-// Tests the search among members with scripted answers (H9 in docs/reference/protocol.md).
+// Tests the search among members with scripted answers (H9 in docs/reference/extensions.md).
 
 import { expect, test, vi } from 'vitest';
 import type { NodeComponents } from '../../../src/core/delivery/components.js';

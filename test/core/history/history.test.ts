@@ -1,4 +1,4 @@
-// Tests history starts, gaps and joining without history (section H of docs/reference/protocol.md).
+// Tests history starts, gaps and joining without history (section H of docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';

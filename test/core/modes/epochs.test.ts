@@ -1,5 +1,5 @@
 // Tests epochs: order across restarts, gaps, retried requests, and routes by node name
-// (section T of docs/reference/protocol.md).
+// (section T of docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { epochOf, joinOrigin, nodeNameOf } from '../../../src/core/protocol/epoch.js';

@@ -1,4 +1,5 @@
-// Tests how a node treats discovered peers that have stopped or were killed (P10 to P13 in docs/reference/protocol.md).
+// Tests how a node treats discovered peers that have stopped or were killed (P10 to P13 in
+// docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';

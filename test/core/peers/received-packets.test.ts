@@ -1,4 +1,4 @@
-// Tests the receiving end of numbered packets (L15 in docs/reference/protocol.md).
+// Tests the receiving end of numbered packets (L15 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { ReceivedPackets, SEQUENCE_WINDOW } from '../../../src/core/peers/received-packets.js';

@@ -1,4 +1,4 @@
-// Tests topics and binary payloads in the codec, the core and the log (T11 to T13 in docs/reference/protocol.md).
+// Tests topics and binary payloads in the codec, the core and the log (T11 to T13 in docs/reference/extensions.md).
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { rangeDigest } from '../../../src/core/delivery/progress-reporter.js';

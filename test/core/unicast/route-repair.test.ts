@@ -1,4 +1,4 @@
-// Tests route repair at a single node (R13 to R19 and X24 in docs/reference/protocol.md).
+// Tests route repair at a single node (R13 to R19 and X24 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';

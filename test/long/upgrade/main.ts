@@ -1,4 +1,4 @@
-// The upgrade check (N10 and N11 in docs/reference/protocol.md), modeled on the release upgrade tests of etcd.
+// The upgrade check (N10 and N11 in docs/reference/extensions.md), modeled on the release upgrade tests of etcd.
 //
 // Three nodes start with the other program. The check replaces the program of one node at a time with this build, and
 // then with the other program again. Every node publishes, sends private messages and is watched throughout. After each

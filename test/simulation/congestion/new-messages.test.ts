@@ -1,4 +1,4 @@
-// Tests that a new message does not wait behind the backfill of other origins (L14 in docs/reference/protocol.md).
+// Tests that a new message does not wait behind the backfill of other origins (L14 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';

@@ -1,4 +1,4 @@
-// Simulates bulk transfers across bottlenecks (L10 to L14 in docs/reference/protocol.md).
+// Simulates bulk transfers across bottlenecks (L10 to L14 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';

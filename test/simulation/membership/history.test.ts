@@ -1,5 +1,5 @@
 // Simulates joiners whose neighbors have discarded history that other members retain (H9 in
-// docs/reference/protocol.md).
+// docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/context.js';

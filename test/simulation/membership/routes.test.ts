@@ -1,4 +1,4 @@
-// Simulates unicast traffic between members (R20 to R22 in docs/reference/protocol.md).
+// Simulates unicast traffic between members (R20 to R22 in docs/reference/extensions.md).
 
 import { describe, expect, test } from 'vitest';
 import { joinOrigin } from '../../../src/core/protocol/epoch.js';

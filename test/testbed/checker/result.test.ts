@@ -1,12 +1,12 @@
 // Tests how the outcome of a run is determined and how violations are described.
 
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { status } from '../../../src/core/protocol/packet.js';
 import { computeResult, describeViolation, listEvidence, type Violation } from '../../../src/testbed/checker/result.js';
 import { type DetectedViolation, Violations } from '../../../src/testbed/checker/traffic/checker-state.js';
 import { TRAFFIC_REQUIREMENTS } from '../../../src/testbed/scenario/traffic-requirements.js';
 import { encode } from '../../../src/wire/codec.js';
+import { SPECIFIED_REQUIREMENTS } from '../../support/specification.js';
 import { OVERLOADED_MACHINE } from '../../support/submission-result.js';
 
 const PASSED = { assertion: 'no messages lost', passed: true, measured: '100%' };
@@ -117,9 +117,8 @@ test('listEvidence merges datagrams and output lines in chronological order', ()
   expect(listEvidence(one, 0).map(({ at }) => at)).toEqual([1_300, 1_450]);
 });
 
-test('every requirement that the traffic checker uses is defined in docs/reference/protocol.md', () => {
-  const text = readFileSync(new URL('../../../docs/reference/protocol.md', import.meta.url), 'utf8');
-  expect(Object.keys(TRAFFIC_REQUIREMENTS).filter((name) => !text.includes(`- **${name}.**`))).toEqual([]);
+test('every requirement that the traffic checker uses is defined in the specification', () => {
+  expect(SPECIFIED_REQUIREMENTS).toEqual(expect.arrayContaining(Object.keys(TRAFFIC_REQUIREMENTS)));
 });
 
 test('a protocol violation keeps only the last eight datagrams as evidence', () => {

@@ -2,7 +2,7 @@ import type { Peer } from '../../protocol/context.js';
 
 /**
  * This node's position in the tree of one origin. The branch selects the neighbors that send this node the origin's
- * rumors (X15 in docs/reference/protocol.md).
+ * rumors (X15 in docs/reference/extensions.md).
  *
  * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The other neighbors
  * only advertise their rumors (see `TreeEntry`), which shows when they could have delivered each rumor.

@@ -5,7 +5,7 @@ import type { Random } from '../../protocol/random.js';
 
 /**
  * Decides which neighbors receive an origin's first rumors, before the origin's broadcast tree has formed (X14 in
- * docs/reference/protocol.md).
+ * docs/reference/extensions.md).
  *
  * A node that is close to the origin sends the rumor to most of its neighbors, because few nodes have it yet. The node
  * estimates what counts as close from its distances to all known origins.
