@@ -37,7 +37,7 @@ export function formatReadmeResults(results: Results): string {
   const failure = mediansOf(failures);
   const test = mediansOf(wholeTest);
   const cluster = mediansOf(newCluster);
-  return `- **Failures pause deliveries briefly:** for ${failure('leader.pause.peerster')} ms if the seed node is killed, and ${failure('relay.pause.peerster')} ms if the relay is. NATS JetStream, which keeps a total order, pauses for ${failure('leader.pause.jetstream')} ms if its leader is killed.
+  return `- **A crash pauses deliveries briefly:** for ${failure('leader.pause.peerster')} ms if the seed node is killed, and ${failure('relay.pause.peerster')} ms if the relay is. NATS JetStream, which keeps a total order, pauses for ${failure('leader.pause.jetstream')} ms if its leader is killed.
 - **Emulated tests are fast.** A test with five nodes, 100 messages and a restart takes ${test('total.warm-emulated')} ms, or ${test('total.first-emulated')} ms as the first of a run.
 - **New processes are slow.** That test takes ${test('total.peerster')} ms and ${test('memory.peerster')} MB with five processes, against ${test('total.nats')} ms and ${test('memory.nats')} MB with core NATS.
 - **Single calls are slow.** New nodes deliver ${cluster('rate.peerster')} messages per second with one call each, against ${cluster('rate.jetstream')} for JetStream.`;
