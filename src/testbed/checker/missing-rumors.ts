@@ -6,7 +6,7 @@
 
 import { formatPercent } from '../../text/format.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
-import { countNodesAndLinks, type Engine } from '../engines/engine.js';
+import type { Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossRateOf } from '../scenario/faults/fault.js';
@@ -365,7 +365,7 @@ export function hopsFrom(
   const hops = new Int32Array(engine.names.length).fill(-1);
   const queue = [...starts];
   for (const start of starts) hops[start] = 0;
-  const { up } = countNodesAndLinks(engine);
+  const { up } = engine.counts;
   for (let read = 0, walked = 0; read < queue.length && queue.length < up; read++) {
     const node = queue[read] as number;
     for (const next of engine.neighbors(node)) {

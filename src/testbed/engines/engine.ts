@@ -82,6 +82,8 @@ export interface Instance {
 
 /** Requests the state of a built-in node in another process. The `fetch` methods reject if the node does not respond. */
 export interface RemoteNode {
+  /** The credentials that the node's API requires, if any. */
+  readonly credentials: RouteCredentials | undefined;
   fetchVector(signal: AbortSignal): Promise<readonly VersionVectorEntry[]>;
   fetchMembers(signal: AbortSignal): Promise<readonly Member[]>;
   fetchUnconfirmedMessages(signal: AbortSignal): Promise<UnconfirmedPrivateMessages>;
@@ -145,8 +147,7 @@ export interface Engine {
   neighbors(node: number): Neighbors;
   /** Absent if the engine sees every change to a node's peers, and nodes know each other by their gossip addresses. */
   readonly peerLinks?: PeerLinks;
-  /** Node and link counts, if the engine maintains them to avoid scanning a very large network. */
-  readonly counts?: NetworkCounts;
+  readonly counts: NetworkCounts;
 
   /**
    * Publishes a message as soon as the node can assign an ID.
@@ -159,9 +160,9 @@ export interface Engine {
   publish(node: number, text: string, isScheduled?: boolean, request?: MessageRequest): Promise<number>;
   /**
    * Publishes a file for all other nodes to download, and returns an ID for tracking its delivery. Throws UNSUPPORTED
-   * if the node cannot publish files. Engines that never support files omit this method.
+   * if the node cannot publish files.
    */
-  publishFile?(node: number, content: string): Promise<number>;
+  publishFile(node: number, content: string): Promise<number>;
   /** Returns a node's version vector. For a node in another process, this is the last known value. */
   vector(node: number): readonly Want[];
   nextId(node: number, origin: string): number;
@@ -178,8 +179,6 @@ export interface Engine {
   control(node: number): NodeControl | undefined;
   /** Returns the address (ip:port) of a node's UIPort, or undefined if the node has none. */
   uiAddress(node: number): string | undefined;
-  /** Returns the credentials that a node's API requires, or undefined if it requires none. */
-  credentialsOf?(node: number): RouteCredentials | undefined;
   /** Returns a node's gossip address (ip:port), or undefined if the node has none. */
   gossipAddress(node: number): string | undefined;
   /**
@@ -213,18 +212,12 @@ export interface Engine {
   close(): Promise<void>;
 }
 
-/** Returns the numbers of nodes and links, scanning all nodes if the engine does not maintain counts. */
-export function countNodesAndLinks(engine: Engine): NetworkCounts {
-  if (engine.counts !== undefined) return engine.counts;
-  let [nodes, up, ends] = [0, 0, 0];
-  for (let node = 0; node < engine.names.length; node++) {
-    const state = engine.state(node);
-    if (state === 'removed') continue;
-    nodes++;
-    if (state === 'up') up++;
-    ends += engine.neighbors(node).size;
-  }
-  return { nodes, up, links: ends / 2 };
+/** Returns the built-in nodes in other processes that are up. By default, it considers all nodes. */
+export function listRemoteNodes(engine: Engine, nodes: Iterable<number> = engine.names.keys()): [number, RemoteNode][] {
+  return [...nodes].flatMap((node) => {
+    const { remote } = engine.instance(node);
+    return remote !== undefined && engine.state(node) === 'up' ? [[node, remote]] : [];
+  });
 }
 
 /** Returns the error for an attempt to link a node to itself. */

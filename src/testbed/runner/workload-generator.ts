@@ -7,9 +7,6 @@ import { matchesPatterns } from '../scenario/node-patterns.js';
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 import { type ActionTracker, isNodeDown, NodePicker } from './timeline-executor.js';
 
-const FILES_UNSUPPORTED_MESSAGE =
-  'publishing files requires nodes that implement the EPFL course protocol of 2021 or later; remove "files" from the workload';
-
 /**
  * Publishes workload messages at their scheduled times. Each message and each sender's schedule has an independent
  * random sequence.
@@ -94,9 +91,7 @@ export class WorkloadGenerator {
     this.activeCalls++;
     const onEnd = this.track(node, text);
     try {
-      if (sender.workload.files !== true) await engine.publish(node, text, true);
-      else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', FILES_UNSUPPORTED_MESSAGE);
-      else await engine.publishFile(node, text);
+      await (sender.workload.files === true ? engine.publishFile(node, text) : engine.publish(node, text, true));
     } catch (error) {
       if (!isNodeDown(error)) this.onFailure(error instanceof Error ? error : new Error(String(error)));
     } finally {

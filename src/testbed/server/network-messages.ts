@@ -16,7 +16,7 @@ import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { checkStrategyName } from '../../node/option-checks.js';
 import type { Result, Violation } from '../checker/result.js';
-import { countNodesAndLinks, type Engine } from '../engines/engine.js';
+import type { Engine } from '../engines/engine.js';
 import { readFaultKind, readLinkSelection, readRestartMemory, readWholeMs } from '../engines/fault-messages.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from '../launchers/api/program-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
@@ -31,7 +31,7 @@ import type { TimedFault } from './timed-faults.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {
   const { name, engine, network, createdAt, faults } = hosted;
-  const census = countNodesAndLinks(engine);
+  const census = engine.counts;
   return {
     name,
     engine: stringToEnum(api.NetworkEngine, engine.kind),

@@ -6,7 +6,6 @@ import type { CallObserver } from '../../api/rpc-method.js';
 import type { LimitMonitor } from '../../node/limit-monitor.js';
 import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.js';
 import { addLimitMetrics, addProcessMetrics } from '../../node/metrics/node-metrics.js';
-import { countNodesAndLinks } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
 import type { HostedNetwork } from './hosted-network.js';
 import type { MemoryBudget } from './memory/memory-budget.js';
@@ -61,14 +60,12 @@ class NetworkMetrics {
         'state',
       ),
       () => [
-        ...this.sum(({ engine }) => countNodesAndLinks(engine).up, { state: 'up' }),
-        ...this.sum(({ engine }) => countNodesAndLinks(engine).nodes - countNodesAndLinks(engine).up, {
-          state: 'down',
-        }),
+        ...this.sum(({ engine }) => engine.counts.up, { state: 'up' }),
+        ...this.sum(({ engine }) => engine.counts.nodes - engine.counts.up, { state: 'down' }),
       ],
     );
     metrics.gauge(describe('network_links', 'Number of links in all networks.'), () =>
-      this.sum(({ engine }) => countNodesAndLinks(engine).links),
+      this.sum(({ engine }) => engine.counts.links),
     );
     for (const [name, help, field] of COUNTERS) metrics.counter(describe(name, help), () => this.count(field));
   }

@@ -12,7 +12,7 @@ import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import { Waiter } from '../../node/control/change-notifier.js';
-import { countNodesAndLinks, type Engine } from '../engines/engine.js';
+import type { Engine } from '../engines/engine.js';
 import { NO_NODE } from '../recording/recorder.js';
 import { DROP } from '../scenario/links/link-rule.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
@@ -187,7 +187,7 @@ class Aggregator {
   ) {
     this.engine = engine;
     this.startedAt = engine.time.now;
-    this.upNodeCount = countNodesAndLinks(engine).up;
+    this.upNodeCount = engine.counts.up;
     this.stopObserving = engine.observe({
       onPacket: (at, from, to, kind, bytes, delay) => this.totalsAt(at, from, to)?.packet(kind, bytes, delay === DROP),
       onAccepted: (at, node, origin, id, from) => {
@@ -199,7 +199,7 @@ class Aggregator {
       onLinkChange: (at, a, b) => this.countChange(this.totalsAt(at, a, b)),
       onNodeChange: (at, node) => {
         this.countChange(this.totalsAt(at, node));
-        this.upNodeCount = countNodesAndLinks(engine).up;
+        this.upNodeCount = engine.counts.up;
       },
     });
   }

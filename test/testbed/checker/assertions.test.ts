@@ -149,6 +149,7 @@ describe('DeliveryObstacleFinder', () => {
     const faults = new ActiveFaults(new Random(1), NAMES, [{ id: 'wall', on, fault }]);
     const engine = {
       names: NAMES,
+      counts: { up: NAMES.length },
       state: () => 'up',
       nextId: (at: number) => (at === 0 ? 2 : 1),
       neighbors: (at: number) =>

@@ -5,7 +5,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { AwaitRumorsRequest } from '../../../src/gen/peerster/v1/node.js';
 import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
-import type { Engine } from '../../../src/testbed/engines/engine.js';
+import type { Engine, RemoteNode } from '../../../src/testbed/engines/engine.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { shareAndDisconnect } from '../../api/sharing.js';
@@ -39,7 +39,7 @@ test('the proxy forwards calls, streams and errors of a remote node unchanged', 
 
 test("the proxy retries loading a node's credentials after a failure", async () => {
   const credentials = { tls: '/nowhere' };
-  const { node } = await startRemoteNodes(() => ({ credentialsOf: () => credentials }));
+  const { node } = await startRemoteNodes(() => ({ instance: () => ({ remote: { credentials } as RemoteNode }) }));
   await expect(node('n1').getNode({})).rejects.toThrow('INTERNAL');
   credentials.tls = '';
   expect(await node('n1').getNode({})).toMatchObject({ node: { name: 'n1' } });

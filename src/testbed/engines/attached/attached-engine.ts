@@ -9,7 +9,6 @@ import { hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
-import type { RouteCredentials } from '../../../api/node-route.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
@@ -81,10 +80,6 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
 
   checkFault(fault: LinkFault): void {
     checkAttachedFault(fault);
-  }
-
-  credentialsOf(node: number): RouteCredentials | undefined {
-    return this.socketLinks.find(node)?.credentials;
   }
 
   override instance(node: number): Instance {
@@ -208,7 +203,7 @@ class AttachedInstance extends RemoteInstance {
     private readonly attachment: NodeAttachment,
     init: NodeInit,
   ) {
-    super(gossip, api, attachment.connect(), init, () => attachment.clock.ms);
+    super(gossip, api, attachment.credentials, init, () => attachment.clock.ms);
   }
 
   /** Sends the node its current view of the network, from which the node derives its peers. */

@@ -4,7 +4,7 @@
 // it. If the testbed dies, the lease expires and the node detaches itself. Every update also samples the node's clock,
 // so that the node's timestamps can be converted to network time.
 import { setTimeout } from 'node:timers/promises';
-import { type Connection, connect, connectToService } from '../../../../clients/typescript/src/connect.js';
+import { connectToService } from '../../../../clients/typescript/src/connect.js';
 import { type Credentials, readToken } from '../../../../clients/typescript/src/credentials.js';
 import { fromTimestamp, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { PeersterError as ApiError, isUnreachable } from '../../../../clients/typescript/src/errors.js';
@@ -124,11 +124,6 @@ export class NodeAttachment {
     } catch (error) {
       throw this.toAttachmentError(error);
     }
-  }
-
-  /** Opens a connection to the node's NodeService. */
-  connect(): Connection {
-    return connect(this.options.entry.api, this.credentials);
   }
 
   /**

@@ -376,6 +376,13 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
     return id;
   }
 
+  publishFile(): never {
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'publishing files requires nodes that implement the EPFL course protocol of 2021 or later; remove "files" from the workload',
+    );
+  }
+
   /**
    * Runs a command as one step of a node. Throws INVALID_STATE if the node is not up, and propagates errors from the
    * command.

@@ -2,7 +2,6 @@
 // supervisor starts the processes and kills them when the testbed exits. Pausing and crashing use signals.
 
 import pLimit from 'p-limit';
-import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { HANDOVER_FAILED_STATUS } from '../../../node/control/drain-report.js';
@@ -76,10 +75,6 @@ export class ProcessEngine extends SocketEngine {
     const network = new ProcessEngine(options, createLauncher);
     await network.start();
     return network;
-  }
-
-  credentialsOf(node: number): RouteCredentials | undefined {
-    return this.instance(node).external === undefined ? this.nodeToken : undefined;
   }
 
   protected startNode(init: NodeInit): Promise<NodeInstance> {
@@ -188,7 +183,7 @@ class ProcessInstance extends RemoteInstance {
     credentials: RouteCredentials | undefined,
     init: NodeInit,
   ) {
-    super(boundAddress, uiAddress, connect(uiAddress, credentials), init);
+    super(boundAddress, uiAddress, credentials, init);
     void process.exited.then((exit) => {
       if (exit.isExpected !== true) this.checkExit(exit);
       this.disconnect();

@@ -18,7 +18,7 @@ import { validateTestbedNodeName } from '../../scenario/node-name.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { cannotKeepStateError, type Engine, type Instance, type Neighbors } from '../engine.js';
+import { cannotKeepStateError, type Engine, type Instance, type Neighbors, type NetworkCounts } from '../engine.js';
 import { TrafficInference } from '../foreign-nodes/traffic-inference.js';
 import {
   type NetworkObserver,
@@ -270,6 +270,12 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
 
   neighbors(node: number): Neighbors {
     return this.slotOf(node).neighbors;
+  }
+
+  get counts(): NetworkCounts {
+    const slots = this.slots.filter(({ state }) => state !== 'removed');
+    const linkEnds = slots.reduce((sum, { neighbors }) => sum + neighbors.size, 0);
+    return { nodes: slots.length, up: slots.filter(({ state }) => state === 'up').length, links: linkEnds / 2 };
   }
 
   publish(node: number, text: string): Promise<number> {

@@ -25,7 +25,7 @@ import {
 } from '../../checker/missing-rumors.js';
 import { type ConflictScope, describeConflicts } from '../../checker/reused-ids.js';
 import { createTrueForAllIndexesCheck, isRunning, makeConvergenceCheck } from '../../engines/convergence.js';
-import type { Engine } from '../../engines/engine.js';
+import { type Engine, listRemoteNodes } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { resolveNodeIndex, selectNodes } from '../select-nodes.js';
@@ -248,23 +248,16 @@ async function waitForReportedVectors(
   engine: Engine,
   timeoutMs: number,
   signal: AbortSignal,
-  nodes: Iterable<number> = engine.names.keys(),
+  nodes?: readonly number[],
 ): Promise<void> {
-  const remoteNodes = [...nodes].filter(
-    (node) => engine.state(node) === 'up' && engine.instance(node).remote !== undefined,
-  );
+  const remoteNodes = listRemoteNodes(engine, nodes);
   if (remoteNodes.length === 0) return;
   const until = AbortSignal.any([
     signal,
     timeoutSignal(Math.min(Math.max(timeoutMs, MIN_REPORT_TIMEOUT_MS), MAX_REPORT_TIMEOUT_MS)),
   ]);
-  const fetchVector = (node: number) =>
-    engine
-      .instance(node)
-      .remote?.fetchVector(until)
-      .catch(() => []);
   const vectors = await Promise.all(
-    remoteNodes.map(async (node) => ({ node, origins: (await fetchVector(node)) ?? [] })),
+    remoteNodes.map(async ([node, remote]) => ({ node, origins: await remote.fetchVector(until).catch(() => []) })),
   );
   const isReported = (): boolean =>
     vectors.every(
@@ -279,20 +272,19 @@ async function waitForReportedVectors(
 }
 
 /**
- * Waits until an engine that runs in real time has reported the publications of the restarted nodes that a request names
- * without an epoch. The response to a send can arrive before that report.
+ * Waits until the engine has reported the publications of the restarted nodes that a request names without an epoch. In
+ * real time, the response to a send can arrive before that report.
  */
-export async function waitForPublications(
+export function waitForPublications(
   { engine, crashTimes }: HostedNetwork,
   entries: readonly Pick<VersionVectorEntry, 'origin' | 'epoch'>[],
   signal: AbortSignal,
 ): Promise<void> {
-  if (engine.time.isVirtual) return;
   const named = new Set(entries.flatMap(({ origin, epoch }) => (epoch ? [] : (engine.find(origin) ?? []))));
   const restarted = [...named].filter((node) => crashTimes.has(node));
   // A node in this process reports its new messages when its version vector is read.
   for (const node of restarted) engine.vector(node);
-  await waitForReportedVectors(engine, MIN_REPORT_TIMEOUT_MS, signal, restarted);
+  return waitForReportedVectors(engine, MIN_REPORT_TIMEOUT_MS, signal, restarted);
 }
 
 /** Maximum number of missing-rumor entries in an explanation. */

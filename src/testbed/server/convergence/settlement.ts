@@ -5,6 +5,7 @@ import type { Member } from '../../../core/protocol/member.js';
 import type { UnconfirmedPrivateMessages } from '../../../core/unicast-services.js';
 import { timeoutSignal } from '../../../system/system-clock.js';
 import { createTrueForAllIndexesCheck, isRunning } from '../../engines/convergence.js';
+import { listRemoteNodes, type RemoteNode } from '../../engines/engine.js';
 import type { HostedNetwork } from '../hosted-network.js';
 import { MemberAgreement, type MemberView } from './member-agreement.js';
 import { PrivateTraffic } from './private-traffic.js';
@@ -17,7 +18,7 @@ export class Settlement {
   private readonly agreement: MemberAgreement | undefined;
   private readonly remoteViews = new Map<number, MemberView>();
   private readonly privateTraffic: PrivateTraffic;
-  private readonly remoteUnconfirmed = new Map<number, UnconfirmedPrivateMessages | undefined>();
+  private readonly remoteUnconfirmed = new Map<number, UnconfirmedPrivateMessages>();
   /** The nodes in other processes that refused the last request, because they are starting or exiting. */
   private readonly unavailable = new Set<number>();
   private readonly areAllSaved: () => boolean;
@@ -53,34 +54,29 @@ export class Settlement {
   /** Fetches the state of the nodes in other processes. Nodes that hang are left out of later checks. */
   async refresh(signal: AbortSignal): Promise<void> {
     const { engine } = this.hosted;
-    if (engine.time.isVirtual) return;
-    const isRemote = (node: number): boolean => engine.state(node) === 'up' && engine.instance(node).core === undefined;
-    const members = this.agreement === undefined ? [] : [...engine.names.keys()];
+    const members = this.agreement === undefined ? [] : listRemoteNodes(engine);
+    const senders = listRemoteNodes(engine, this.privateTraffic.candidates);
     await Promise.all([
-      ...members.filter(isRemote).map((node) => this.fetchView(node, signal)),
-      ...this.privateTraffic.candidates.filter(isRemote).map((node) => this.fetchUnconfirmed(node, signal)),
+      ...members.map(([node, remote]) => this.fetchView(node, remote, signal)),
+      ...senders.map(([node, remote]) => this.fetchUnconfirmed(node, remote, signal)),
     ]);
   }
 
-  private async fetchUnconfirmed(node: number, signal: AbortSignal): Promise<void> {
+  private async fetchUnconfirmed(node: number, remote: RemoteNode, signal: AbortSignal): Promise<void> {
     const timeout = AbortSignal.any([signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
     try {
-      this.remoteUnconfirmed.set(
-        node,
-        await this.hosted.engine.instance(node).remote?.fetchUnconfirmedMessages(timeout),
-      );
+      this.remoteUnconfirmed.set(node, await remote.fetchUnconfirmedMessages(timeout));
     } catch {
       if (!signal.aborted) this.remoteUnconfirmed.delete(node);
     }
   }
 
-  private async fetchView(node: number, signal: AbortSignal): Promise<void> {
-    const { engine, settings } = this.hosted;
+  private async fetchView(node: number, remote: RemoteNode, signal: AbortSignal): Promise<void> {
     const timeout = AbortSignal.any([signal, timeoutSignal(REQUEST_TIMEOUT_MS)]);
     try {
-      const members = (await engine.instance(node).remote?.fetchMembers(timeout)) ?? [];
+      const members = await remote.fetchMembers(timeout);
       const byName = new Map<string, Member>(members.map((member) => [member.name, member]));
-      this.remoteViews.set(node, { find: (name) => byName.get(name), settings });
+      this.remoteViews.set(node, { find: (name) => byName.get(name), settings: this.hosted.settings });
       this.unavailable.delete(node);
     } catch {
       if (signal.aborted) return;

@@ -1,9 +1,8 @@
 // The route to a node that runs in another process.
 
 import type { CallContext } from 'nice-grpc-common';
-import type { NodeRoute } from '../../../api/node-route.js';
+import type { NodeRoute, RouteCredentials } from '../../../api/node-route.js';
 import type { RequestBytes } from '../../../api/rpc-method.js';
-import type { Engine } from '../../engines/engine.js';
 import type { GrpcProxy } from './grpc-proxy.js';
 
 /** Forwards calls to a node through a `GrpcProxy`, which is created on first use. */
@@ -12,9 +11,9 @@ export class RemoteNodeRoute implements NodeRoute {
 
   /** `address` is the node's API address, as `ip:port`. */
   constructor(
-    private readonly engine: Engine,
-    private readonly node: number,
     private readonly address: string,
+    private readonly name: string,
+    private readonly credentials: RouteCredentials | undefined,
   ) {}
 
   close(): void {
@@ -25,8 +24,7 @@ export class RemoteNodeRoute implements NodeRoute {
   async *call(path: string, requests: RequestBytes, context: CallContext): AsyncGenerator<Uint8Array> {
     // Load gRPC lazily, because emulated networks do not need it.
     const { GrpcProxy } = await import('./grpc-proxy.js');
-    const { engine, node, address } = this;
-    this.proxy ??= new GrpcProxy(address, engine.names[node] as string, engine.credentialsOf?.(node));
+    this.proxy ??= new GrpcProxy(this.address, this.name, this.credentials);
     yield* this.proxy.call(path, requests, context);
   }
 }
