@@ -16,6 +16,8 @@ import { requireWellFormed } from './options.js';
 import { WATCH_METADATA_KEY, WATCH_READY_TRAILER_KEY } from './watch-metadata.js';
 
 const SEND_MESSAGE_PATH = `/${NodeServiceDefinition.fullName}/SendMessage`;
+/** Abort reason of every finished call. Without a reason, `abort` would capture a stack trace for each call. */
+const CALL_ENDED = new DOMException('the call has ended', 'AbortError');
 
 /**
  * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
@@ -192,7 +194,7 @@ class ActiveCalls {
       this.controllers.delete(call);
       // The `signal` option of `addEventListener` would leak, because Node.js can garbage collect its removal callback.
       signal?.removeEventListener('abort', cancel);
-      call.abort();
+      call.abort(CALL_ENDED);
     }
   }
 }
