@@ -8,8 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime, timedelta, timezone
 from enum import Enum
-from functools import cache, partial
-from operator import attrgetter
+from functools import cache, lru_cache, partial
 from types import NoneType
 from typing import Any, get_args, get_origin, get_type_hints
 
@@ -27,12 +26,15 @@ _UNIX_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 def convert[Model](model: type[Model], message: ProtoMessage, **overrides: object) -> Model:
     """Builds a dataclass from a protobuf message. ``overrides`` supplies the fields that the message does not have."""
-    readers = _field_readers(model, type(message))  # type: ignore[arg-type]
     # The constructor of a frozen dataclass makes one call per field, which takes longer than reading the fields.
     result = object.__new__(model)
     fields = vars(result)
-    for name, read in readers.items():
-        fields[name] = read(message)
+    for name, is_optional, convert_value in _plan_conversion(model, type(message)):  # type: ignore[arg-type]
+        if is_optional and not message.HasField(name):
+            fields[name] = None
+        else:
+            value = getattr(message, name)
+            fields[name] = value if convert_value is _unchanged else convert_value(value)
     fields.update(overrides)
     return result
 
@@ -114,19 +116,14 @@ _DICT_CONVERTERS: dict[str, _Converter] = {"VersionVectorEntry": _last_ids, "Set
 
 
 @cache
-def _field_readers(model: type, message_type: type[ProtoMessage]) -> dict[str, _Converter]:
-    """Returns a function for each dataclass field that reads the field's value from a protobuf message."""
-    fields = message_type.DESCRIPTOR.fields_by_name
-    return {name: _field_reader(hint, fields[name]) for name, hint in get_type_hints(model).items() if name in fields}
-
-
-def _field_reader(hint: Any, field: Any) -> _Converter:
-    get = attrgetter(field.name)
-    if NoneType in get_args(hint):
-        read, name = _field_reader(get_args(hint)[0], field), field.name
-        return lambda message: read(message) if message.HasField(name) else None
-    convert_value = _value_converter(hint, field)
-    return get if convert_value is _unchanged else lambda message: convert_value(get(message))
+def _plan_conversion(model: type, message_type: type[ProtoMessage]) -> list[tuple[str, bool, _Converter]]:
+    """Returns the name of each field that both types have, whether it is optional, and the converter of its value."""
+    fields, plan = message_type.DESCRIPTOR.fields_by_name, []
+    for name, hint in get_type_hints(model).items():
+        if name in fields:
+            is_optional = NoneType in get_args(hint)
+            plan.append((name, is_optional, _value_converter(get_args(hint)[0] if is_optional else hint, fields[name])))
+    return plan
 
 
 def _unchanged(value: Any) -> Any:
@@ -148,10 +145,15 @@ def _value_converter(hint: Any, field: Any) -> _Converter:
     if field.message_type is None:
         return _unchanged
     if hint is datetime:
-        return lambda timestamp: _UNIX_EPOCH + timedelta(0, timestamp.seconds, timestamp.nanos // 1000)
+        return lambda timestamp: _to_datetime(timestamp.seconds, timestamp.nanos)
     if hint is float:
         return lambda duration: duration.ToNanoseconds() / 1e9
     return partial(convert, hint)
+
+
+@lru_cache(maxsize=1)  # The messages of a batch have the same time.
+def _to_datetime(seconds: int, nanos: int) -> datetime:
+    return _UNIX_EPOCH + timedelta(0, seconds, nanos // 1000)
 
 
 def check_sent(sent: object) -> None:
