@@ -13,6 +13,7 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import { followDownload, followSearch, startDownload, type TransferProgress } from '../../node/control/follow-files.js';
 import { DEFAULT_PIECE_BYTES } from '../../node/control/node-control.js';
+import { bytesFieldSize, writeBytesField } from '../../wire/protobuf.js';
 import { requireScope } from '../access/scope.js';
 import { findAccount } from '../call-budget.js';
 import { toSearchEndReason, toSearchMatch } from '../messages/event-messages.js';
@@ -73,8 +74,21 @@ export const readFile: NodeHandler<'readFile'> = async function* ({ control }, {
   const account = findAccount(call);
   const maxPieceBytes = (): number =>
     account?.tryTakeSpare(LARGE_PIECE_BYTES) ? LARGE_PIECE_BYTES : DEFAULT_PIECE_BYTES;
-  for await (const data of control.files.content(metahash.toLowerCase(), maxPieceBytes)) yield { data };
+  for await (const data of control.files.content(metahash.toLowerCase(), maxPieceBytes)) yield encodeReadResponse(data);
 };
+
+/** Tag of the field `data` of ReadFileResponse: the field number times 8, plus 2 for a length-delimited field. */
+const DATA_TAG = 1 * 8 + 2;
+
+/**
+ * Encodes a ReadFileResponse in one buffer. The generated code would allocate two, and collecting large buffers is the
+ * largest cost of a read.
+ */
+function encodeReadResponse(data: Uint8Array): Uint8Array {
+  const response = new Uint8Array(bytesFieldSize(data.length));
+  writeBytesField(response, 0, DATA_TAG, data);
+  return response;
+}
 
 /**
  * Yields the data of the ShareFile requests that follow the file name. Throws INVALID_REQUEST if a request has other
