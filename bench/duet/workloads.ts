@@ -1,15 +1,18 @@
-// The workloads of the duet. They use only the command line and the API, which both builds understand.
+// The workloads of the duet. They use only the command line, the API and the clients' public names,
+// which both builds understand.
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { type Channel, createChannel, createClient } from 'nice-grpc';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
 import { createClusterKeyFile } from '../../src/node/cluster-key-file.js';
 import { firstLine } from '../harness/program.js';
+import { createProject, type Language } from '../harness/suites.js';
 import { createPayload } from '../workers/messages.js';
 
 /** Runs the programs side by side, and returns the CPU time of each in any one unit. `directory` is empty. */
@@ -28,18 +31,22 @@ function environment(): NodeJS.ProcessEnv {
   return { ...process.env, XDG_CACHE_HOME: `${process.cwd()}/.cache/bench`, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
 }
 
-/** Returns the arguments of `taskset` that run a program on the last core that this process may use. */
-function pinToCore(program: string, ...args: string[]): string[] {
+/** Returns the arguments of `taskset` that run a command on the last core that this process may use. */
+function pinToCore(...command: string[]): string[] {
   const [, core = '0'] = /^Cpus_allowed_list:.*?(\d+)$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
-  return ['--cpu-list', core, process.execPath, program, ...args];
+  return ['--cpu-list', core, ...command];
 }
 
 /** Runs a command to its end, and returns its CPU time in seconds, including that of its threads and children. */
 async function timeCommand(program: string, ...args: string[]): Promise<number> {
   const script = `timeout --foreground --verbose --signal=KILL ${TIMEOUT_S} taskset "$@" > /dev/null && times`;
-  const { stdout } = await promisify(execFile)('bash', ['-c', script, 'bash', ...pinToCore(program, ...args)], {
-    env: environment(),
-  });
+  const { stdout } = await promisify(execFile)(
+    'bash',
+    ['-c', script, 'bash', ...pinToCore(process.execPath, program, ...args)],
+    {
+      env: environment(),
+    },
+  );
   return sum(
     Array.from(stdout.matchAll(/(\d+)m(\d+)\D(\d+)s/g), ([, min, s, ms]) => 60 * Number(min) + Number(`${s}.${ms}`)),
   );
@@ -82,7 +89,7 @@ class Side {
 
   async startNode(name: string, ...flags: string[]): Promise<StartedNode> {
     const common = ['--ui-port=0', '--gossip-addr=127.0.0.1:0', '--ready', '--ignore-env', '--log-level=error'];
-    const args = pinToCore(this.program, 'node', `--name=${name}`, ...common, ...flags);
+    const args = pinToCore(process.execPath, this.program, 'node', `--name=${name}`, ...common, ...flags);
     const child = spawn('taskset', args, {
       stdio: ['pipe', 'pipe', 'inherit'],
       env: environment(),
@@ -225,6 +232,28 @@ function start(measure: (side: Side) => Promise<number>): Workload {
   };
 }
 
+/**
+ * Returns a workload that runs the suite `calls` from bench/suites with each build's own client and fixtures. The test
+ * writes the CPU time of its own process to a file, so that the server's CPU time cannot hide a slower client.
+ */
+function testCalls(language: Language, count: number): Workload {
+  return async (programs, directory) => {
+    const projects = await Promise.all(
+      programs.map(async (program) => {
+        const cwd = mkdtempSync(`${directory}/`);
+        return { cwd, ...(await createProject({ name: 'calls', count }, language, resolve(program, '../..'), cwd)) };
+      }),
+    );
+    return Promise.all(
+      projects.map(async ({ cwd, command, variables }) => {
+        const env = { ...environment(), ...variables };
+        await promisify(execFile)('taskset', pinToCore(...command), { cwd, env, timeout: TIMEOUT_S * 1_000 });
+        return Number(readFileSync(`${cwd}/cpu-time`, 'utf8'));
+      }),
+    );
+  };
+}
+
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'emulated-tree': emulate({ strategy: 'tree' }),
   'emulated-mongering': emulate({ strategy: 'mongering' }),
@@ -244,6 +273,9 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'watch-live': liveWatches,
   'watch-catch-up': catchUp,
   download,
+  'client-go': testCalls('go', 1_500),
+  'client-python': testCalls('python', 800),
+  'client-typescript': testCalls('typescript', 1_000),
   'start-node': start(async (side) => {
     await side.startNode('new');
     return side.cpuTime;

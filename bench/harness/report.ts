@@ -53,6 +53,7 @@ ${sections.join('\n\n')}
 \`make bench-check\` first compares the CPU time of the working tree with that of the commit in \`bench/duet/pinned-commit\`.
 Both builds run each workload at the same time on one core, so that the machine's noise affects both equally. This
 comparison is called the duet. Its workloads cover the emulator, single sends, batches, watches, downloads, TLS and startup.
+Three more workloads compare the CPU time of a Go, a Python and a TypeScript test process that makes calls under its fixtures.
 **The check fails if a workload needs over 3% more CPU time.** To accept a slowdown, or to protect a speedup, write a newer
 commit's hash to that file, and give the reason in the commit message.
 

@@ -11,7 +11,7 @@ import { withDirectory, withWorkers } from './process.js';
 const run = promisify(execFile);
 
 export const LANGUAGES = { python: 'Python', go: 'Go', typescript: 'TypeScript' };
-type Language = keyof typeof LANGUAGES;
+export type Language = keyof typeof LANGUAGES;
 
 interface Suite {
   readonly name: string;
@@ -31,8 +31,10 @@ interface FinishedRun {
   readonly pids: readonly number[];
 }
 
+type Command = readonly [string, ...string[]];
+
 /** Installs the client from `root` into the project in `cwd`, and returns the command that runs a suite. */
-type Prepare = (suite: string, root: string, cwd: string) => Promise<readonly [string, ...string[]]>;
+type Prepare = (suite: string, root: string, cwd: string) => Promise<Command>;
 
 const PREPARE: Readonly<Record<Language, Prepare>> = {
   python: async (suite) => [resolve('.cache/python/bin/python'), '-m', 'pytest', '-q', `test_${suite}.py`],
@@ -46,10 +48,31 @@ const PREPARE: Readonly<Record<Language, Prepare>> = {
   typescript: async (suite, root, cwd) => {
     mkdirSync(`${cwd}/node_modules`);
     symlinkSync(root, `${cwd}/node_modules/peerster`);
-    for (const name of ['vitest', '@grpc']) symlinkSync(`${root}/node_modules/${name}`, `${cwd}/node_modules/${name}`);
+    for (const name of ['vitest', '@grpc']) symlinkSync(resolve('node_modules', name), `${cwd}/node_modules/${name}`);
     return [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', `${suite}.test.mjs`];
   },
 };
+
+/**
+ * Creates a project with the suites in the empty directory `cwd`. Returns the command that runs one suite, and the
+ * environment variables that the command needs.
+ *
+ * @param root Absolute path of the built checkout whose client and program the project uses.
+ */
+export async function createProject(
+  { name, count = 0 }: Pick<Suite, 'name' | 'count'>,
+  language: Language,
+  root: string,
+  cwd: string,
+): Promise<{ readonly command: Command; readonly variables: NodeJS.ProcessEnv }> {
+  cpSync('bench/suites', cwd, { recursive: true });
+  const variables = {
+    PEERSTER_PROGRAM: `${root}/dist/peerster.cjs`,
+    PYTHONPATH: `${root}/clients/python/src`,
+    SUITE_COUNT: String(count),
+  };
+  return { command: await PREPARE[language](name, root, cwd), variables };
+}
 
 function runSuite(
   suite: Suite,
@@ -57,19 +80,11 @@ function runSuite(
   variables: NodeJS.ProcessEnv = {},
   serverPids: readonly number[] = [],
 ): Promise<Metrics> {
-  const root = resolve('.');
   return withDirectory(async (cwd) => {
-    cpSync('bench/suites', cwd, { recursive: true });
-    const [program, ...args] = await PREPARE[language](suite.name, root, cwd);
-    const env = {
-      ...process.env,
-      PEERSTER_PROGRAM: `${root}/dist/peerster.cjs`,
-      PYTHONPATH: `${root}/clients/python/src`,
-      SUITE_COUNT: String(suite.count ?? 0),
-      ...variables,
-    };
+    const project = await createProject(suite, language, resolve('.'), cwd);
+    const [program, ...args] = project.command;
     const start = performance.now();
-    const runner = run(program, args, { cwd, env });
+    const runner = run(program, args, { cwd, env: { ...process.env, ...project.variables, ...variables } });
     await runner;
     const seconds = (performance.now() - start) / 1_000;
     return suite.measure({ seconds, cwd, pids: [runner.child.pid as number, ...serverPids] });
