@@ -21,7 +21,7 @@ import { recordShutdown } from './shutdowns.js';
 /** The node name that addresses all nodes of a network. */
 const ALL_NODES = '*';
 
-/** Returns the route for a call. Throws UNKNOWN_NODE, or INVALID_REQUEST if the call does not specify a node. */
+/** Returns the route for a call, which may fail with UNKNOWN_NODE. Throws INVALID_REQUEST if the call names no node. */
 export function routeNodeCall(hosted: HostedNetwork, path: string, call: CallContext): CallRoute {
   const name = readNodeName(call);
   if (name === undefined)
@@ -30,15 +30,16 @@ export function routeNodeCall(hosted: HostedNetwork, path: string, call: CallCon
       (term) =>
         `no node specified; ${term('create the client with node= or from_env (fromEnv, ConnectFromEnv), which reads PEERSTER_NODE, or add the metadata "peerster-node: NAME"')} (${describeAvailableNodes(hosted.engine)})`,
     );
-  const route = name === ALL_NODES ? toAllNodes(hosted, path) : toNode(hosted, resolveNodeIndex(hosted.engine, name));
-  return budgetedRoute(hosted, route);
+  if (name === ALL_NODES) return budgetedRoute(hosted, toAllNodes(hosted, path));
+  // A watch can still read what a removed node has streamed, so its poll is answered before the name is resolved.
+  const findRoute = (): CallRoute => toNode(hosted, resolveNodeIndex(hosted.engine, name));
+  return budgetedRoute(hosted, intercept(findRoute, [hosted.streamedPositions.answerPolls]));
 }
 
 function toNode(hosted: HostedNetwork, node: number): CallRoute {
   const { engine, nodeRoutes, streamedPositions } = hosted;
   return nodeRoutes.to(node, [
     announceRoutes(hosted, node),
-    streamedPositions.answerPolls,
     inVirtualTime(hosted, outlastOutages(hosted, node)),
     // The interceptors above also run while the node is down or paused.
     { check: () => nodeRoutes.checkRunning(node) },
