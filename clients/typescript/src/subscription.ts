@@ -155,6 +155,10 @@ export class Subscription<Item> implements Watch<Item> {
     return this.closing.signal.aborted || this.options.signal?.aborted === true;
   }
 
+  private get hasItem(): boolean {
+    return this.receiver.hasItem && !this.signal.aborted;
+  }
+
   private get advanceTime(): boolean | undefined {
     return this.options.advanceTime ?? this.connection.advanceTime;
   }
@@ -168,6 +172,11 @@ export class Subscription<Item> implements Watch<Item> {
     const isForeground = this.advanceTime ?? !isLoop;
     if (!isForeground && this.connection.realTime !== undefined) this.connection.realTime.isUsed = true;
     await this.started; // Only the first response reveals which clock the timeout refers to.
+    // Taking a turn costs more than decoding a message, so a read that does not have to wait skips it.
+    if (this.reads.isIdle && this.hasItem) {
+      this.beginRead();
+      return { done: false, value: this.receiver.take() };
+    }
     const startedAt = performance.now();
     return this.reads.take(() =>
       this.awaitItem(isForeground, startedAt).catch((error: unknown) => {
@@ -178,16 +187,20 @@ export class Subscription<Item> implements Watch<Item> {
     );
   }
 
+  private beginRead(): void {
+    this.receiver.retain();
+    for (const loop of runningLoops) loop.onWatchRead();
+  }
+
   private async awaitItem(isForeground: boolean, startedAt: number): Promise<IteratorResult<Item, void>> {
     const { receiver, source } = this;
     const advancesTime = isForeground && source.isVirtual;
     const defaultTimeout = advancesTime ? DEFAULT_VIRTUAL_TIMEOUT_MS : Number.POSITIVE_INFINITY;
     const { timeout = defaultTimeout } = this.options;
-    receiver.retain();
-    for (const loop of runningLoops) loop.onWatchRead();
+    this.beginRead();
     let hasRetried = false;
     while (!this.isClosed) {
-      if (receiver.hasItem && !this.signal.aborted) return { done: false, value: receiver.take() };
+      if (this.hasItem) return { done: false, value: receiver.take() };
       this.throwIfFailed();
       const { status, eventCount } = receiver;
       if (status !== 'subscribed') this.connection.monitor?.().throwIfCrashed();
