@@ -192,3 +192,17 @@ assert:
     expect(result?.reasons.join()).not.toContain('from n1 never reached');
   });
 });
+
+test('a wait for the first message of a publisher outlasts a pause of the waiting node', async () => {
+  const { networks, node } = await startTestNetwork('line', 2);
+  const n1 = { names: ['n1'] };
+  await networks.runTimeline({
+    entries: [
+      { at: toDuration(100), action: { $case: 'pause', value: n1 } },
+      { at: toDuration(200), action: { $case: 'publish', value: { node: 'n2', text: 'first' } } },
+      { at: toDuration(300), action: { $case: 'resume', value: n1 } },
+    ],
+  });
+  const versionVector = [{ origin: 'n2', lastId: 1 }];
+  expect(await node('n1').awaitRumors({ versionVector, timeout: LONG })).toMatchObject({ versionVector });
+});
