@@ -66,7 +66,7 @@ shows the median and the range of the rounds. Every round starts each system onc
 ${formatNewClusterTable(results)}
 
 Peerster has a much lower latency than Serf, but is slower than both kinds of NATS. It needs the most memory, and takes
-longer to start than Serf and core NATS. The
+the longest to start. The
 [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program), a Node.js program without any protocol, shows how much of
 that cost comes from the platform.
 

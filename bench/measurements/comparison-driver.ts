@@ -10,8 +10,7 @@ import type { Job, Metrics } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
 import { PROGRAM_PATH } from '../harness/program.js';
 
-/** The release with which bench/results.json was measured. Update it when you record the comparisons again. */
-export const NATS_VERSION = 'v2.15.3';
+export const NATS_VERSION = 'v2.15.4';
 export const SERF_VERSION = 'v0.11.0';
 const NATS_PATH = resolve(`.cache/go/nats-${NATS_VERSION}/nats-server`);
 const SERF_PATH = resolve(`.cache/go/serf-${SERF_VERSION}/serf`);
