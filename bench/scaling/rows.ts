@@ -118,7 +118,8 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
       equal((await rpc.listMessages({ newestFirst: true, pageSize: 9 })).messages.length, 9),
     );
   }),
-  'list-table': row('command line', 10_000, 'message', STREAMING, async (trial) => {
+  // V8's young generation takes tens of thousands of messages to reach its full size, which must not count as growth.
+  'list-table': row('command line', 40_000, 'message', STREAMING, async (trial) => {
     const node = await startNodeWithLog(trial);
     await node.send('x'.repeat(8_000));
     await node.send('the last message');
