@@ -196,11 +196,10 @@ func (l *EventLoop) run(ctx context.Context, duration time.Duration, condition f
 		return false, invalidState("the event loop is already running: in a handler, use CallLater instead of waiting")
 	}
 	if l.network != nil {
-		config.OnUse(l.network.connection)
-		defer config.OnUse(l.network.connection)
+		defer config.OnUse(l.network.connection)()
 	}
 	defer l.isRunning.Store(false)
-	l.testGoroutines.Store(goroutineID(), true)
+	l.testGoroutines.Store(config.GoroutineID(), true)
 	defer func() { err = cmp.Or(err, l.flush(ctx)) }() // Also runs after t.Fatal.
 	earlierReadCount := l.countWatchReads()
 	hasEnded, err := l.requestBatch(ctx, &npb.NextEvents{})

@@ -64,7 +64,7 @@ type invocationKey struct{}
 // findInvocation returns the handler that is making a call, or nil. The context alone is not enough, because handlers
 // often capture the context of their test, and their waits must not stop the other applications.
 func findInvocation(ctx context.Context) *invocation {
-	// The first two cases avoid the stack trace that goroutineID needs, which costs more than the rest of a send.
+	// The first two cases avoid the stack trace that config.GoroutineID needs, which costs more than the rest of a send.
 	count := invocationCount.Load()
 	if count == 0 {
 		return nil
@@ -72,7 +72,7 @@ func findInvocation(ctx context.Context) *invocation {
 	if only, _ := ctx.Value(invocationKey{}).(*invocation); count == 1 && only != nil && !isDone(only.done) {
 		return only
 	}
-	own, _ := invocations.Load(goroutineID())
+	own, _ := invocations.Load(config.GoroutineID())
 	handler, _ := cmp.Or(own, ctx.Value(invocationKey{})).(*invocation)
 	if handler == nil || isDone(handler.done) {
 		return nil
@@ -88,19 +88,13 @@ func (n *Network) checkWait(ctx context.Context, method string) error {
 			continue
 		}
 		// A handler can start a goroutine without passing its context, so any other goroutine may belong to a handler.
-		_, isTest := l.testGoroutines.Load(goroutineID())
+		_, isTest := l.testGoroutines.Load(config.GoroutineID())
 		if ctx.Value(invocationKey{}) == nil && findInvocation(ctx) == nil && (isTest || !l.isRunning.Load()) {
 			return invalidState("Network.%s would skip the applications, which run only while their event loop runs: "+
 				"use loop.RunFor or loop.RunUntil, or close the loop first", method)
 		}
 	}
 	return nil
-}
-
-// goroutineID parses the header of a stack trace, such as "goroutine 7 [running]".
-func goroutineID() string {
-	var header [32]byte
-	return strings.Fields(string(header[:runtime.Stack(header[:], false)]))[1]
 }
 
 func isDone(signal <-chan struct{}) bool {
@@ -123,7 +117,7 @@ func (l *EventLoop) invoke(ctx context.Context, taskID uint32, description strin
 		defer close(h.done)
 		invocationCount.Add(1)
 		defer invocationCount.Add(-1)
-		id := goroutineID()
+		id := config.GoroutineID()
 		invocations.Store(id, h)
 		defer invocations.Delete(id)
 		h.err = catchPanic(func() error { return run(context.WithValue(handlerCtx, invocationKey{}, h)) })
@@ -360,8 +354,7 @@ func routeCall(ctx context.Context, method string, request, response any, connec
 		return t.call(request, response, options...)
 	}
 	if method != npb.NetworkService_ListNodeFailures_FullMethodName {
-		config.OnUse(connection)
-		defer config.OnUse(connection)
+		defer config.OnUse(connection)()
 	}
 	if err := flushLoops(ctx, connection); err != nil {
 		return err

@@ -5,8 +5,9 @@
 // lists the failures so far. These lists delimit the span of each test, from its first use until the use that follows its
 // last one. A use by a subtest also counts for its parents, and any other goroutine acts for the latest test.
 //
-// Only a printed stack trace identifies a goroutine, and printing is slow. The check therefore avoids it while the test that
-// has started the node keeps using it, which the test's function shows.
+// A subtest may call ExpectExit after the exit, so its first use must be recorded before it has any expectation. Only a
+// printed stack trace identifies a goroutine, and printing is slow. The return addresses are much cheaper. They suffice to
+// recognize the test that has started the node, by its function, and the goroutines that are not tests.
 
 package peerstertest
 
@@ -65,67 +66,76 @@ var failureChecks sync.Map
 
 // newFailureCheck must be called before the cleanup that reports the failures is registered.
 func newFailureCheck(t TB, node *peerster.Node, list func() []nodeFailure) *failureCheck {
-	owner, _ := identifyTest()
 	whole := &span{}
-	check := &failureCheck{list: list, ownerFunction: findTestFunction(), owner: whole, tests: map[string]*span{owner: whole}, latestTest: whole}
+	tests := map[string]*span{config.GoroutineID(): whole}
+	function, _ := findTestFunction()
+	check := &failureCheck{list: list, ownerFunction: function, owner: whole, tests: tests, latestTest: whole}
 	failureChecks.Store(config.ConnectionOf(node), check)
 	t.Cleanup(func() { failureChecks.Delete(config.ConnectionOf(node)) })
 	return check
 }
 
-// withCheck calls action with the locked check of a connection, if the connection has a check.
-func withCheck(connection *grpc.ClientConn, action func(*failureCheck)) {
-	if stored, ok := failureChecks.Load(connection); ok {
-		check := stored.(*failureCheck)
-		check.mutex.Lock()
-		defer check.mutex.Unlock()
-		action(check)
-	}
+func findCheck(connection *grpc.ClientConn) (*failureCheck, bool) {
+	stored, _ := failureChecks.Load(connection)
+	check, ok := stored.(*failureCheck)
+	return check, ok
 }
 
 func init() {
-	config.OnUse = func(connection *grpc.ClientConn) {
-		withCheck(connection, func(c *failureCheck) {
-			if c.latestTest != c.owner || c.ownerFunction == 0 || c.ownerFunction != findTestFunction() {
+	config.OnUse = func(connection *grpc.ClientConn) func() {
+		c, ok := findCheck(connection)
+		if !ok {
+			return func() {}
+		}
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		c.recordUse()
+		user := c.latestTest
+		return func() {
+			c.mutex.Lock()
+			defer c.mutex.Unlock()
+			// If a parallel test has taken over during the call, the caller's span must still include the call's effects.
+			if c.latestTest != user {
 				c.recordUse()
 			}
-		})
+		}
 	}
 	config.OnExitExpected = func(node any) {
-		withCheck(config.ConnectionOf(node), func(c *failureCheck) {
+		if c, ok := findCheck(config.ConnectionOf(node)); ok {
+			c.mutex.Lock()
+			defer c.mutex.Unlock()
 			c.recordUse()
 			c.expectations = append(c.expectations, expectation{node.(*peerster.Node), c.latestTest})
-		})
+		}
 	}
 }
 
-// findTestFunction returns the address of the calling test's function, or 0 if the stack is too deep.
-func findTestFunction() uintptr {
+// findTestFunction returns the address of the calling test's function. If the stack is too deep, it returns 0 and true.
+func findTestFunction() (function uintptr, mayBeTest bool) {
 	var callers [64]uintptr
 	count := runtime.Callers(0, callers[:])
 	if count == len(callers) {
-		return 0
+		return 0, true
 	}
-	return runtime.FuncForPC(callers[count-3] - 1).Entry() // The outermost frames are runtime.goexit and testing.tRunner.
+	// The outermost frames of a test are runtime.goexit and testing.tRunner.
+	return runtime.FuncForPC(callers[count-3] - 1).Entry(), runtime.FuncForPC(callers[count-2]-1).Name() == "testing.tRunner"
 }
 
-// identifyTest returns the goroutine IDs of the calling test and of its parent, or empty strings on any other goroutine.
-func identifyTest() (test, parent string) {
-	stack := string(debug.Stack()) // The first line is, for example, "goroutine 7 [running]:".
-	_, creator, isTest := strings.Cut(stack, "\ncreated by testing.(*T).Run in goroutine ")
-	if !isTest {
-		return "", ""
-	}
-	return strings.SplitN(stack, " ", 3)[1], strings.Fields(creator)[0]
-}
-
-// recordUse makes the calling test the latest test.
+// recordUse makes the calling test the latest test. It has no effect on a goroutine that is not a test's own.
 func (c *failureCheck) recordUse() {
-	test, parent := identifyTest()
-	if test == "" || c.tests[test] == c.latestTest {
+	function, mayBeTest := findTestFunction()
+	if !mayBeTest || function != 0 && function == c.ownerFunction && c.latestTest == c.owner {
 		return
 	}
-	now := c.countFailures()
+	test := config.GoroutineID()
+	if c.tests[test] == c.latestTest {
+		return
+	}
+	_, creator, isTest := strings.Cut(string(debug.Stack()), "\ncreated by testing.(*T).Run in goroutine ")
+	if !isTest {
+		return
+	}
+	parent, now := strings.Fields(creator)[0], c.countFailures()
 	for _, id := range []string{test, parent} {
 		if c.tests[id] == nil {
 			c.tests[id] = &span{before: now}
@@ -166,12 +176,11 @@ func (c *failureCheck) unexcused() (failures []nodeFailure) {
 // t. Use it for a shared node if the tests have no *testing.T of their own, as with Ginkgo or rapid.
 func ExpectExit(t TB, node *peerster.Node) {
 	t.Helper()
-	stored, ok := failureChecks.Load(config.ConnectionOf(node))
+	check, ok := findCheck(config.ConnectionOf(node))
 	if !ok {
 		t.Fatal(fmt.Sprintf("cannot expect an exit of %v: package peerstertest has not started it, or its test has ended", node))
 		return
 	}
-	check := stored.(*failureCheck)
 	during := &span{before: check.countFailures()}
 	check.mutex.Lock()
 	defer check.mutex.Unlock()

@@ -52,9 +52,10 @@ var StopSharedServer func()
 // OnExitExpected receives the *peerster.Node of each call of ExpectExit. Package peerstertest sets this variable.
 var OnExitExpected = func(node any) {}
 
-// OnUse runs on the caller's goroutine before and after each unary RPC and each run of an event loop, and before each
-// stream. It does not run for ListNodeFailures, so it may make that call. Package peerstertest sets this variable.
-var OnUse = func(*grpc.ClientConn) {}
+// OnUse runs on the caller's goroutine before each RPC and each run of an event loop. The returned function runs after
+// the unary RPC or the run. OnUse does not run for ListNodeFailures, so it may make that call. Package peerstertest sets
+// this variable.
+var OnUse = func(*grpc.ClientConn) (onEnd func()) { return func() {} }
 
 // ConnectionOf returns the connection of a *peerster.Node, which the nodes of a network share. Package peerster sets this
 // variable.
