@@ -1,10 +1,10 @@
 // Formats the comparisons with other systems for README.md and docs/studies/benchmarks.md.
 
 import * as Plot from '@observablehq/plot';
+import { formatFigure } from '../../scripts/lib/figure.mjs';
 import { composeFigure } from '../../src/testbed/report/charts/figure.js';
 import { lineStyle, renderChart } from '../../src/testbed/report/charts/plot.js';
 import { color } from '../../src/testbed/report/charts/theme.js';
-import { formatNumber } from '../../src/text/format.js';
 import { SYSTEM_NAMES, SYSTEMS, type System } from '../measurements/comparison-driver.js';
 import { FAILURE_METRICS, failures, SCENARIOS } from '../measurements/failures.js';
 import { METRICS, metricsOf, WORKLOADS } from '../measurements/jetstream.js';
@@ -32,7 +32,7 @@ export function formatReadmeResults(results: Results): string {
         throw new Error(
           `README.md needs ${repetitions} recorded rounds of ${id}; run \`make bench ARGS=--only=${name}\``,
         );
-      return formatNumber(Number(row.median.toPrecision(2)));
+      return formatFigure(row.median);
     };
   const failure = mediansOf(failures);
   const test = mediansOf(wholeTest);
@@ -170,11 +170,8 @@ function measurementOf(id: string): string {
 }
 
 function formatRange({ median, min, max }: Distribution): string {
-  return min === max ? formatValue(median) : `${formatValue(median)} (${formatValue(min)} to ${formatValue(max)})`;
-}
-
-function formatValue(value: number): string {
-  return formatNumber(Number(value.toPrecision(3)));
+  const [low, high] = [min, max].map(formatFigure);
+  return low === high ? formatFigure(median) : `${formatFigure(median)} (${low} to ${high})`;
 }
 
 function formatMarkdownTable(headings: readonly string[], rows: readonly string[][]): string {

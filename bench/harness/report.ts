@@ -97,7 +97,7 @@ overflowed. Some benchmarks accept such drops, for example \`jetstream\` and \`f
 /** Writes a chart to docs/media and returns its Markdown image, or nothing if none of its rows has been measured. */
 function writeChart({ name, title, bars }: Chart, rows: readonly RowResult[]): string[] {
   const values = Object.entries(bars).flatMap(([label, id]) =>
-    rows.filter((row) => row.id === id).map(({ median }) => ({ name: label, value: median })),
+    rows.filter((row) => row.id === id).map(({ median }) => ({ name: label, value: Number(median.toPrecision(2)) })),
   );
   if (values.length === 0) return [];
   writeFileSync(`docs/media/bench-${name}.svg`, composeFigure(title, [barChart(title, values)]));

@@ -1,6 +1,6 @@
 // Formats benchmark results for the terminal and for docs/studies/benchmarks.md.
 
-import { formatNumber } from '../../src/text/format.js';
+import { formatFigure } from '../../scripts/lib/figure.mjs';
 import type { RowResult } from './results.js';
 
 /**
@@ -12,7 +12,7 @@ export function formatTable(results: readonly RowResult[], label: 'id' | 'descri
   const rows = results.map((result) => [
     result[label],
     withUnit(result.median, result.unit),
-    `${formatNumber(result.min)} to ${formatNumber(result.max)}`,
+    `${formatFigure(result.min)} to ${formatFigure(result.max)}`,
     formatThreshold(result),
     result.verdict === 'informational' ? '' : result.verdict,
   ]);
@@ -37,6 +37,6 @@ function formatThreshold({ threshold, unit }: RowResult): string {
     : `≤ ${withUnit(threshold.atMost, unit, String)}`;
 }
 
-function withUnit(value: number, unit: string, write: (value: number) => string = formatNumber): string {
+function withUnit(value: number, unit: string, write: (value: number) => string = formatFigure): string {
   return unit === '×' ? `${write(value)}×` : `${write(value)}${unit.startsWith('/') ? '' : ' '}${unit}`;
 }

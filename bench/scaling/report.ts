@@ -2,7 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { formatCount, formatNumber } from '../../src/text/format.js';
+import { formatFigure } from '../../scripts/lib/figure.mjs';
+import { formatCount } from '../../src/text/format.js';
 import { describeEnvironment } from '../harness/results.js';
 import { alignTable } from '../harness/table.js';
 import { costPerItem, growthOf, MAX_GROWTH, type Resource, type Runs } from './growth.js';
@@ -27,10 +28,10 @@ export function formatResults(results: readonly ScalingResult[]): string {
       excess.length === 0 ? name : `${name} (failed)`,
       row.via,
       formatCount(size, row.unit),
-      `${cpu.toFixed(2)} s`,
+      `${formatFigure(cpu)} s`,
       row.cpu === 'constant' ? '' : formatSeconds(costPerItem(runs, 'cpu')),
       growth('cpu'),
-      `${Math.round(memory / 1e6)} MB`,
+      `${formatFigure(memory / 1e6)} MB`,
       growth('memory'),
     ];
   });
@@ -38,7 +39,7 @@ export function formatResults(results: readonly ScalingResult[]): string {
 }
 
 function formatSeconds(seconds: number): string {
-  return seconds < 1e-3 ? `${formatNumber(seconds * 1e6)} µs` : `${formatNumber(seconds * 1e3)} ms`;
+  return seconds < 1e-3 ? `${formatFigure(seconds * 1e6)} µs` : `${formatFigure(seconds * 1e3)} ms`;
 }
 
 /** Writes the study page, and returns its path. */
@@ -59,7 +60,7 @@ the CPU time or the memory grows faster than the feature needs. \`bench/scaling/
   cost that must not depend on the size, ${linear} for a linear cost and ${quadratic} for a quadratic cost. A linear cost often grows
   by less than 10, because the smaller run includes just-in-time compilation or is rounded up to the noise level.
 
-Measured with seed ${seed} on: ${describeEnvironment()}, at a load average of ${formatNumber(loadavg()[1] as number)}.
+Measured with seed ${seed} on: ${describeEnvironment()}, at a load average of ${formatFigure(loadavg()[1] as number)}.
 A load above the number of cores inflates the CPU times.
 
 ${formatResults(results)}

@@ -15,6 +15,7 @@ import { cpus, loadavg } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { requireKnownNames, requirePositiveInteger } from '../../scripts/lib/arguments.mjs';
+import { formatFigure } from '../../scripts/lib/figure.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const execute = promisify(execFile);
@@ -38,16 +39,16 @@ const ENGINES = ['emulated', ...REAL_TIME_ENGINES];
 const TOLERANCE = 0.1;
 /** @type {Metric[]} Metrics on which the engines must agree, within the tolerance. */
 const CHECKED_METRICS = [
-  ['completion', 'time to full delivery, ms', 0],
-  ['packetsPerDelivery', 'packets per delivery', 2],
+  ['completion', 'time to full delivery, ms'],
+  ['packetsPerDelivery', 'packets per delivery'],
 ];
 /** @type {Metric[]} Metrics that appear in the report but are not checked. */
 const REPORTED_METRICS = [
-  ['timeTo50', 'median latency, ms', 0],
-  ['timeTo99', '99th percentile latency, ms', 0],
+  ['timeTo50', 'median latency, ms'],
+  ['timeTo99', '99th percentile latency, ms'],
 ];
 
-/** @typedef {[key: string, label: string, decimals: number]} Metric */
+/** @typedef {[key: string, label: string]} Metric */
 
 const results = new Map();
 const loads = [];
@@ -112,7 +113,7 @@ ${Math.max(...loads)}. On a busy machine, the latencies of the \`processes\` eng
   );
 }
 
-function row(file, [metric, label, digits]) {
+function row(file, [metric, label]) {
   const [emulated, ...real] = ENGINES.map(
     (engine) => results.get(`${file} ${engine}`).numbers[metric]?.median ?? undefined,
   );
@@ -121,12 +122,12 @@ function row(file, [metric, label, digits]) {
     if (value === undefined || emulated === undefined) return { text: 'never', exceedsTolerance: isChecked };
     const difference = value / emulated - 1;
     const exceedsTolerance = isChecked && Math.abs(difference) > TOLERANCE;
-    const text = `${value.toFixed(digits)} (${difference < 0 ? '−' : '+'}${Math.abs(difference * 100).toFixed(1)}%)`;
+    const text = `${formatFigure(value)} (${difference < 0 ? '−' : '+'}${Math.round(Math.abs(difference * 100))}%)`;
     return { text: exceedsTolerance ? `**${text}**` : text, exceedsTolerance };
   });
   const name = metric === CHECKED_METRICS[0][0] ? `[${file}](../../examples/networks/${file}.yaml)` : '';
   return {
-    cells: [name, label, emulated?.toFixed(digits) ?? 'never', ...parts.map(({ text }) => text)],
+    cells: [name, label, emulated === undefined ? 'never' : formatFigure(emulated), ...parts.map(({ text }) => text)],
     exceedsTolerance: parts.some(({ exceedsTolerance }) => exceedsTolerance),
   };
 }

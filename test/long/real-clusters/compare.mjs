@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { requirePositiveInteger } from '../../../scripts/lib/arguments.mjs';
+import { formatFigure } from '../../../scripts/lib/figure.mjs';
 import { requireTools, runScenario } from './run-scenario.mjs';
 
 const PAGE = new URL('../../../docs/studies/serf.md', import.meta.url);
@@ -43,10 +44,10 @@ const ROWS = {
   'Graceful leave known to all members (s)': (column) => formatRange(sorted(column, 'leaveSeconds')),
   'Deliveries after the crash, worst run': (column) =>
     `${sorted(column, 'deliveries')[0]} of ${sorted(column, 'expected')[0]}`,
-  'Idle packets per second per member': ({ idle }) => idle.packetsPerSecond?.toFixed(1),
-  'Idle bytes per second per member': ({ idle }) => idle.bytesPerSecond?.toFixed(0),
-  'Resident memory per process (MiB)': ({ idle }) => idle.residentMiB?.toFixed(0),
-  'Resident memory without mapped files (MiB)': ({ idle }) => idle.anonymousMiB?.toFixed(0),
+  'Idle packets per second per member': ({ idle }) => formatFigure(idle.packetsPerSecond),
+  'Idle bytes per second per member': ({ idle }) => formatFigure(idle.bytesPerSecond),
+  'Resident memory per process (MiB)': ({ idle }) => formatFigure(idle.residentMiB),
+  'Resident memory without mapped files (MiB)': ({ idle }) => formatFigure(idle.anonymousMiB),
   'False failure reports in the chain': ({ chain }) => chain.falseFailures,
 };
 const formatRow = (cells) => `| ${cells.join(' | ')} |`;
@@ -102,6 +103,6 @@ function median(ascending) {
 }
 
 function formatRange(ascending) {
-  const format = (seconds) => (Number.isFinite(seconds) ? seconds.toFixed(2) : 'timeout');
+  const format = (seconds) => (Number.isFinite(seconds) ? formatFigure(seconds) : 'timeout');
   return `${format(median(ascending))} (${format(ascending[0])} to ${format(ascending.at(-1))})`;
 }

@@ -1,0 +1,10 @@
+// Formats the measurements in the benchmarks and studies.
+
+/**
+ * Formats a measurement with two significant digits, because further digits change from one recording to the next.
+ *
+ * @param {number} value
+ */
+export function formatFigure(value) {
+  return value.toLocaleString('en-US', { maximumSignificantDigits: 2 });
+}
