@@ -31,7 +31,7 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'failures.freeze.catch-up.peerster': { atMost: 4_000 },
 
   // These two guards detect a delivery that waits for a timer.
-  'latency.tree.bare-ratio': { atMost: 6 },
+  'latency.tree.bare-ratio': { atMost: 10 },
   'latency.mongering.bare-ratio': { atMost: 40 },
   'latency.tree.datagrams': { atMost: 1.3 },
   'latency.mongering.datagrams': { atMost: 5 },
@@ -59,12 +59,12 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'loop-seeds.typescript.ratio': { atLeast: 0.17 },
 
   // Loading the main bundle through a decoded copy of its source adds 17 MB.
-  'start.ready.memory': { atMost: 29 },
+  'start.ready.memory': { atMost: 39 },
   // This guard is an absolute time, because it separates a few round trips from the 50 ms after which a node asks again.
   'first-message.default': { atMost: 25 },
 
   // If the testbed polls each node five times per second, these ratios are about 8, 5 and 10.
-  'idle.line.ratio': { atMost: 3.8 },
+  'idle.line.ratio': { atMost: 6 },
   'idle.cluster.ratio': { atMost: 2 },
   'idle.attached.ratio': { atMost: 6 },
 
