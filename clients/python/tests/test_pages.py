@@ -61,10 +61,7 @@ def test_the_readme_test_survives_a_restart_that_loses_messages_in_the_course_mo
 
 
 SUBSTITUTIONS = {
-    # Use a few unsandboxed nodes in virtual time. Ten nodes on sockets need ten seconds and an idle machine.
-    'nodes=10, external="students/ann"': (
-        'nodes=3, external=peerster.ExternalProgram(directory="students/ann", interface="stdio")'
-    ),
+    # Use a few unsandboxed nodes.
     "nodes=5, external": "nodes=3, external",
     "sandboxed=True": "sandboxed=False",
 }
@@ -73,9 +70,9 @@ SUBSTITUTIONS = {
 @pytest.fixture
 def working_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Changes to a directory that contains the files that the documentation references."""
-    for submission in (tmp_path / "students/ann", tmp_path / "submissions/ann"):
-        shutil.copytree(ROOT / "clients/python/src/gossipnode", submission / "gossipnode")
-        shutil.copy(ROOT / "examples/node.py", submission)
+    submission = tmp_path / "submissions/ann"
+    shutil.copytree(ROOT / "clients/python/src/gossipnode", submission / "gossipnode")
+    shutil.copy(ROOT / "examples/node.py", submission)
     monkeypatch.chdir(tmp_path)
 
 
