@@ -89,7 +89,11 @@ func init() {
 		}
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
-		c.recordUse()
+		function, mayBeTest := findTestFunction()
+		isOwnerAgain := function != 0 && function == c.ownerFunction && c.latestTest == c.owner
+		if mayBeTest && !isOwnerAgain {
+			c.recordUse()
+		}
 		user := c.latestTest
 		return func() {
 			c.mutex.Lock()
@@ -123,10 +127,6 @@ func findTestFunction() (function uintptr, mayBeTest bool) {
 
 // recordUse makes the calling test the latest test. It has no effect on a goroutine that is not a test's own.
 func (c *failureCheck) recordUse() {
-	function, mayBeTest := findTestFunction()
-	if !mayBeTest || function != 0 && function == c.ownerFunction && c.latestTest == c.owner {
-		return
-	}
 	test := config.GoroutineID()
 	if c.tests[test] == c.latestTest {
 		return

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -134,6 +135,31 @@ func TestExpectExitAppliesOnlyToItsSubtest(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestExpectExitEndsWithSubtestThatRunsItsParentsFunction(t *testing.T) {
+	program, err := filepath.Abs("../../../test/fixtures/stdio-node/node.mjs")
+	check(t, err)
+	external := peerster.ExternalProgram{Node: "node " + program + " --fault crash-on-publish", Interface: peerster.InterfaceStdio}
+	var network *peerster.Network
+	var run func(*testing.T)
+	run = func(t *testing.T) {
+		switch path.Base(t.Name()) {
+		case "expect":
+			network.Node("n2").ExpectExit()
+		case "crash":
+			_, _ = network.Node("n2").Send(t.Context(), "fatal")
+		default:
+			test := &passingTest{TB: t}
+			network = peerstertest.StartNetwork(test, peerster.WithNodes(2), peerster.WithExternal(external))
+			t.Run("expect", run)
+			t.Run("crash", run)
+			if test.end(); !strings.Contains(test.message, "n2 crashed") {
+				t.Errorf("got the failure %q, want a crash", test.message)
+			}
+		}
+	}
+	t.Run("parent", run)
 }
 
 func TestExpectExitOfStandaloneNodeEndsWithItsSubtest(t *testing.T) {
