@@ -1,6 +1,7 @@
 // Formats benchmark results for the terminal and for docs/studies/benchmarks.md.
 
 import { formatFigure } from '../../scripts/lib/figure.mjs';
+import { formatNumber } from '../../src/text/format.js';
 import type { RowResult } from './results.js';
 
 /**
@@ -9,10 +10,12 @@ import type { RowResult } from './results.js';
  * @param label The field that names each row. The ID is the row's key in thresholds.ts.
  */
 export function formatTable(results: readonly RowResult[], label: 'id' | 'description'): string {
+  // In the terminal, a third digit shows why a result that is close to its limit has missed it.
+  const format = label === 'id' ? formatNumber : formatFigure;
   const rows = results.map((result) => [
     result[label],
-    withUnit(result.median, result.unit),
-    `${formatFigure(result.min)} to ${formatFigure(result.max)}`,
+    withUnit(result.median, result.unit, format),
+    `${format(result.min)} to ${format(result.max)}`,
     formatThreshold(result),
     result.verdict === 'informational' ? '' : result.verdict,
   ]);
@@ -37,6 +40,6 @@ function formatThreshold({ threshold, unit }: RowResult): string {
     : `≤ ${withUnit(threshold.atMost, unit, String)}`;
 }
 
-function withUnit(value: number, unit: string, write: (value: number) => string = formatFigure): string {
+function withUnit(value: number, unit: string, write: (value: number) => string): string {
   return unit === '×' ? `${write(value)}×` : `${write(value)}${unit.startsWith('/') ? '' : ' '}${unit}`;
 }

@@ -122,7 +122,7 @@ function row(file, [metric, label]) {
     if (value === undefined || emulated === undefined) return { text: 'never', exceedsTolerance: isChecked };
     const difference = value / emulated - 1;
     const exceedsTolerance = isChecked && Math.abs(difference) > TOLERANCE;
-    const text = `${formatFigure(value)} (${difference < 0 ? '−' : '+'}${Math.round(Math.abs(difference * 100))}%)`;
+    const text = `${formatFigure(value)} (${difference < 0 ? '−' : '+'}${formatFigure(Math.round(Math.abs(difference * 1_000)) / 10)}%)`;
     return { text: exceedsTolerance ? `**${text}**` : text, exceedsTolerance };
   });
   const name = metric === CHECKED_METRICS[0][0] ? `[${file}](../../examples/networks/${file}.yaml)` : '';
