@@ -90,7 +90,8 @@ def run(search: Search, first_seed: int) -> Outcome:
     if not verdicts or verdicts[-1] == "PASS" and len(verdicts) < search.max_seeds:
         raise RuntimeError(f"{search} did not run:\n{output}")
     has_failed = verdicts[-1] == "FAIL"
-    text = f"{'' if has_failed else 'none in '}{len(verdicts):,} ({usage.ru_utime + usage.ru_stime:.1f} s)"
+    seconds = float(f"{usage.ru_utime + usage.ru_stime:.2g}")
+    text = f"{'' if has_failed else 'none in '}{len(verdicts):,} ({seconds:,g} s)"
     print(f"{search.test} {search.bug} {search.flag} from seed {first_seed}: {text}", flush=True)
     return Outcome(text, first_seed + len(verdicts) - 1 if has_failed else None)
 
