@@ -10,7 +10,7 @@ import type { RowResult } from './results.js';
  * @param label The field that names each row. The ID is the row's key in thresholds.ts.
  */
 export function formatTable(results: readonly RowResult[], label: 'id' | 'description'): string {
-  // In the terminal, a third digit shows why a result that is close to its limit has missed it.
+  // The terminal's table, which is labeled by ID, has three digits. With two, 3.04 would appear as 3 and miss the limit 3.
   const format = label === 'id' ? formatNumber : formatFigure;
   const rows = results.map((result) => [
     result[label],

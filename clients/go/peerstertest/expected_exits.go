@@ -6,8 +6,9 @@
 // last one. A use by a subtest also counts for its parents, and any other goroutine acts for the latest test.
 //
 // A subtest may call ExpectExit after the exit, so its first use must be recorded before it has any expectation. Only a
-// printed stack trace identifies a goroutine, and printing is slow. The return addresses are much cheaper. They suffice to
-// recognize the test that has started the node, by its function, and the goroutines that are not tests.
+// printed stack trace identifies a goroutine, and printing is slow. Before each call, the check therefore first reads the
+// caller's return addresses, which is much cheaper. It prints no trace if they show that the caller is not a test, or that
+// the test that has started the node is still using it.
 
 package peerstertest
 
@@ -98,7 +99,8 @@ func init() {
 		return func() {
 			c.mutex.Lock()
 			defer c.mutex.Unlock()
-			// If a parallel test has taken over during the call, the caller's span must still include the call's effects.
+			// Suppose that test A's call crashes a node, and that the parallel test B makes a call just before the crash.
+			// B's call has ended A's span, so A's expectation would not cover the crash. Recording A again extends its span.
 			if c.latestTest != user {
 				c.recordUse()
 			}
@@ -114,14 +116,15 @@ func init() {
 	}
 }
 
-// findTestFunction returns the address of the calling test's function. If the stack is too deep, it returns 0 and true.
+// findTestFunction returns the address of the calling test's function, and false if the goroutine does not run a test.
+// If the stack is too deep to inspect, the address is 0 and mayBeTest is true.
 func findTestFunction() (function uintptr, mayBeTest bool) {
 	var callers [64]uintptr
 	count := runtime.Callers(0, callers[:])
 	if count == len(callers) {
 		return 0, true
 	}
-	// The outermost frames of a test are runtime.goexit and testing.tRunner.
+	// A test's stack ends with the test function, testing.tRunner and runtime.goexit, in that order.
 	return runtime.FuncForPC(callers[count-3] - 1).Entry(), runtime.FuncForPC(callers[count-2]-1).Name() == "testing.tRunner"
 }
 

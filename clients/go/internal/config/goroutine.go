@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// GoroutineID parses the header of a stack trace, such as "goroutine 7 [running]".
+// GoroutineID returns the ID of the calling goroutine. Go has no API for the ID, so the function reads it from the first
+// line of a stack trace, such as "goroutine 7 [running]". Printing the trace is slow.
 func GoroutineID() string {
 	var header [32]byte
 	return strings.Fields(string(header[:runtime.Stack(header[:], false)]))[1]
