@@ -41,7 +41,7 @@ ${formatRow(results, 'whole-test.total.peerster.floor-ratio')} times as long as 
 the crash. The default engine, \`emulated\`, also simulates the network and the clock, whereas \`local\` uses real UDP sockets.
 The first test starts the process, and later tests reuse it. They get faster while Node.js compiles the server's code, so the
 *warm* rows show the median of ${WARM_TESTS} tests that follow ${WARM_UP_TESTS} earlier tests. A warm emulated test takes
-${formatRow(results, 'whole-test.total.warm-emulated.nats-ratio')} times as long as the test with core NATS. The target is a ratio of at most 1.
+${formatRow(results, 'whole-test.total.warm-emulated.nats-ratio')} times as long as the test with core NATS. The target is a ratio of at most 0.5.
 
 - **Start five nodes** ends when a watcher on each node has received a first message. Peerster's time includes one run of
   \`peerster --version\` by the Go client.
