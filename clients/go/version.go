@@ -3,4 +3,4 @@
 package peerster
 
 // Version is the version of this package, and of the Peerster release that it belongs to.
-const Version = "1.2.0"
+const Version = "1.3.0"

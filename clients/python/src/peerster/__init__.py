@@ -68,7 +68,7 @@ from peerster.sync.search import Search
 from peerster.sync.sweep import sweep
 from peerster.sync.watch import MemberWatch, Watch
 
-__version__ = "1.2.0"  # `npm version` copies this value from package.json, and pyproject.toml reads it from here.
+__version__ = "1.3.0"  # `npm version` copies this value from package.json, and pyproject.toml reads it from here.
 
 __all__ = [
     "Application",
