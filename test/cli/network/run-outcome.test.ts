@@ -1,8 +1,9 @@
 // Tests the replay links and reproduction hints that are printed for a run.
 
 import { expect, test } from 'vitest';
-import type { InputFile, ResolvedRunFlags } from '../../../src/cli/network/read-network-file.js';
+import type { InputFile } from '../../../src/cli/network/read-network-file.js';
 import { adviceForInvalidOutcome, checkOutcome, createReplayLink } from '../../../src/cli/network/run/run-file.js';
+import type { ResolvedRunFlags } from '../../../src/cli/network/run-flags.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { Replay } from '../../../src/gen/peerster/v1alpha/network.js';
 import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';

@@ -22,13 +22,8 @@ import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
 import { formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../../io.js';
-import {
-  formatScenarioFlags,
-  loadScenario,
-  type NetworkFileText,
-  networkFileDisplayName,
-  readNetworkText,
-} from '../read-network-file.js';
+import { loadScenario, type NetworkFileText, networkFileDisplayName, readNetworkText } from '../read-network-file.js';
+import { formatScenarioFlags } from '../run-flags.js';
 
 /** The options of `peerster network render`. */
 export interface RenderFlags {

@@ -9,7 +9,7 @@ import { ShortHelpParser } from '../../parser/short-help.js';
 import { integerParser } from '../../parser/values.js';
 import { addProgramOptions, EXTERNAL_NODE_OPTIONS } from '../../programs/options.js';
 import { attachOption, firstSeedOption, listStrategies, overrideOption, STRATEGY_HELP } from '../options.js';
-import type { RunFlags } from '../read-network-file.js';
+import type { RunFlags } from '../run-flags.js';
 
 const RUN_EXAMPLES = `
 Examples:

@@ -55,7 +55,7 @@ import { formatCount, formatNumber, formatPercent } from '../../../text/format.j
 import { type Io, writeOutput } from '../../io.js';
 import { formatRounded, formatSparkline } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
-import type { RunFlags } from '../read-network-file.js';
+import type { RunFlags } from '../run-flags.js';
 
 type AllStrategies = readonly [StrategyRuns, ...StrategyRuns[]];
 

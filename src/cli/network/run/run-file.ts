@@ -46,21 +46,22 @@ import {
 } from '../../programs/external-programs.js';
 import { findPlaygroundUrl } from '../../serving/web-files.js';
 import {
-  formatCommand,
-  formatRunCommand,
   type InputFile,
   loadScenario,
-  loadVariants,
   type NetworkFileText,
   networkFileDisplayName,
   parseScenario,
+  readNetworkText,
+} from '../read-network-file.js';
+import {
+  formatCommand,
+  formatRunCommand,
   type ResolvedRunFlags,
   type RunFlags,
-  readNetworkText,
   resolveRunFlags,
-  type ScenarioVariants,
   toReproduction,
-} from '../read-network-file.js';
+} from '../run-flags.js';
+import { loadVariants, type ScenarioVariants } from '../scenario-variants.js';
 import { formatShrinkCommand } from '../shrink/shrink-file.js';
 import { canUseWorkers, withWorkerPool } from '../with-worker-pool.js';
 import { writeReports, writeStartFailureReports } from './reports.js';

@@ -11,7 +11,8 @@ import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
 import type { Task, TaskContext } from '../../../testbed/runner/workers/worker-process.js';
 import { formatCount, formatElapsed } from '../../../text/format.js';
 import { formatRounded } from '../../output/format-values.js';
-import { type ResolvedRunFlags, type ScenarioVariant, toFileName } from '../read-network-file.js';
+import { type ResolvedRunFlags, toFileName } from '../run-flags.js';
+import type { ScenarioVariant } from '../scenario-variants.js';
 
 /** Consecutive runs of one variant. */
 export interface RunRequest extends ScenarioVariant {

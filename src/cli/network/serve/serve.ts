@@ -22,7 +22,7 @@ import { applyAndPrintRecipes, resolveAutoBuild } from '../../programs/external-
 import { type ProgramFlags, resolveProgramAssignments } from '../../programs/options.js';
 import { type Daemon, type LogFormatter, runAsDaemon } from '../../serving/daemon.js';
 import { findWebUiFile } from '../../serving/web-files.js';
-import { readNodeList } from '../read-network-file.js';
+import { readNodeList } from '../attached-nodes.js';
 
 /** The options of `peerster network serve`. */
 export interface ServeFlags extends ProgramFlags {

@@ -18,15 +18,9 @@ import { type Io, UsageError, writeOutput } from '../../io.js';
 import { parseDurationMs } from '../../parser/values.js';
 import { applyAndPrintRecipes } from '../../programs/external-programs.js';
 import type { ProgramFlags } from '../../programs/options.js';
-import {
-  formatScenarioFlags,
-  loadScenario,
-  loadVariants,
-  mapScenarioPaths,
-  type RunFlags,
-  readNetworkText,
-  toFileName,
-} from '../read-network-file.js';
+import { loadScenario, mapScenarioPaths, readNetworkText } from '../read-network-file.js';
+import { formatScenarioFlags, type RunFlags, toFileName } from '../run-flags.js';
+import { loadVariants } from '../scenario-variants.js';
 import { withWorkerPool } from '../with-worker-pool.js';
 
 /**

@@ -51,15 +51,9 @@ import { checkInputLimit, INPUT_LIMITS } from '../../../text/input-limits.js';
 import { type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
-import {
-  checkScenarioVariant,
-  formatRunCommand,
-  type NetworkFileText,
-  parseScenario,
-  readNetworkText,
-  resolveRunFlags,
-  toReproduction,
-} from '../read-network-file.js';
+import { type NetworkFileText, parseScenario, readNetworkText } from '../read-network-file.js';
+import { formatRunCommand, resolveRunFlags, toReproduction } from '../run-flags.js';
+import { checkScenarioVariant } from '../scenario-variants.js';
 
 /**
  * The progress of one shard (a part of a parameter sweep that can be executed separately): the runs that are assigned

@@ -24,8 +24,8 @@ import { programName } from '../../output/format-values.js';
 import { applyAndPrintRecipes, resolveAutoBuild } from '../../programs/external-programs.js';
 import { type ProgramFlags, resolveProgramAssignments } from '../../programs/options.js';
 import { findWebUiFile } from '../../serving/web-files.js';
+import { readAttachedNodes } from '../attached-nodes.js';
 import { type ClusterFlags, DEFAULT_PORTS } from '../options.js';
-import { readAttachedNodes } from '../read-network-file.js';
 import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './ports.js';
 
 const DEFAULT_DELAY = { min: 100, max: 300 };

@@ -9,8 +9,9 @@ import { INPUT_LIMITS } from '../../../../text/input-limits.js';
 import { type Io, UsageError } from '../../../io.js';
 import { Argument, Option } from '../../../parser/declarations.js';
 import { integerParser, readNumber } from '../../../parser/values.js';
+import { readAttachedNodes } from '../../attached-nodes.js';
 import { attachOption, type ClusterFlags, clusterOptions, listTopologies, strategyOption } from '../../options.js';
-import { parseScenario, readAttachedNodes, readNetworkText } from '../../read-network-file.js';
+import { parseScenario, readNetworkText } from '../../read-network-file.js';
 import type { HandlerContext, HandlerOutput } from '../call-server.js';
 import { clientSubcommand, networkNameOption } from '../subcommand.js';
 
