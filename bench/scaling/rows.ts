@@ -427,7 +427,7 @@ export const ROWS: Readonly<Record<string, ScalingRow>> = {
 ${lines(n, (index) => `  - { at: ${50 * index} ms, loss: 9%, on: n${1 + random.below(10)}, for: 80 ms }`)}`,
   ),
   'run-churn-trace': networkRow(1_000, 'event', 'run', ({ n }) => [
-    `${SMALL_RUN}\ntimeout: 60 min\nchurn: { trace: data, until: ${2_000 + 20 * n} ms }`,
+    `${SMALL_RUN}\ntimeout: 60 min\nchurn: { trace: data, until: ${2_000 + 20 * n} ms, memory: kept }`,
     lines(n, (index) => `${1_000 + 20 * index} n${1 + ((index >> 1) % 10)} ${index % 2 === 0 ? 'down' : 'up'}`),
   ]),
   'run-mobility': networkRow(200, 'node', 'run', ({ n }) => {
@@ -460,7 +460,7 @@ mobility: { range: 100, until: 5 s, move: { randomWaypoint: { width: ${side}, he
     'fault',
     'run --html report.html',
     ({ n }) =>
-      `${SMALL_RUN}\ntimeout: 60 min\nchurn: { crashes: { every: 100 ms, downtime: 50 ms }, until: ${100 * n} ms }`,
+      `${SMALL_RUN}\ntimeout: 60 min\nchurn: { crashes: { every: 100 ms, downtime: 50 ms }, until: ${100 * n} ms, memory: kept }`,
   ),
   'packet-capture': networkRow(200, 'message', 'run --pcap captures', ({ n }) => busyRun(n)),
   'sweep-runs': row('command line', 30, 'run', {}, (trial) => sweep(trial, `--runs ${trial.n}`)),

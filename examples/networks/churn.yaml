@@ -5,7 +5,7 @@
 # it to a peer. Try these changes:
 #
 # - `--compare tree,mongering` shows the stable median, which leaves out the downtime of the receivers.
-# - `memory: kept` restarts nodes with their state.
+# - `memory: kept` under `churn` restarts nodes with their state.
 # - `joins: { every: 500 ms, uptime: 4 s }` under `churn` simulates nodes that join and later leave for good.
 name: churn
 description: Random nodes crash and restart with empty state, then catch up from their neighbors.
@@ -23,7 +23,6 @@ churn:
   crashes: { every: 400 ms, downtime: { exponential: 1 s } }
   from: 500 ms
   until: 6 s
-  memory: lost
 
 timeout: 30 s
 assert:

@@ -5449,7 +5449,7 @@ type RestartAction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Required. The nodes to restart.
 	Nodes *NodeSelection `protobuf:"bytes,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
-	// Optional. Whether the nodes keep their in-memory state. Unlike in RestartNodes, the default is NODE_MEMORY_KEPT.
+	// Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST.
 	Memory        NodeMemory `protobuf:"varint,2,opt,name=memory,proto3,enum=peerster.v1alpha.NodeMemory" json:"memory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -47,6 +47,8 @@ export interface RecordedRun extends DeliveryRecords {
   readonly hasSelfPublishingNodes: boolean;
   /** Whether the scenario has nodes with the `simple` strategy, whose messages the recorder cannot track. */
   readonly hasSimpleNodes: boolean;
+  /** Reports whether a node is a built-in node that keeps its messages only in memory. */
+  readonly lacksStorage: (node: number) => boolean;
 }
 
 /** Maximum number of missing rumors, and of nodes per rumor, that a failure message lists. */
@@ -204,6 +206,8 @@ interface DeliveryTotals {
   /** The longest latency if the deadline sets `within`. Otherwise, the time of the last delivery since the warm-up. */
   lastMs: number;
   readonly missing: Map<RumorRecord, MissingNodes>;
+  /** Names of the receivers and publishers that had lost a message in a restart when it was due. */
+  readonly restarted: Set<string>;
 }
 
 /** The nodes that are missing one rumor. */
@@ -216,11 +220,21 @@ interface MissingNodes {
 }
 
 function sumDeliveries(deadline: DeliveryDeadline, run: RecordedRun): DeliveryTotals {
-  const totals: DeliveryTotals = { count: 0, inTime: 0, hasRecipient: false, lastMs: 0, missing: new Map() };
+  const totals: DeliveryTotals = {
+    count: 0,
+    inTime: 0,
+    hasRecipient: false,
+    lastMs: 0,
+    missing: new Map(),
+    restarted: new Set(),
+  };
   for (const delivery of listDeliveries(deadline, run)) {
-    const { rumor, source, node, receivedAt } = delivery;
+    const { rumor, source, node, dueAt, receivedAt } = delivery;
     totals.count++;
     if (isInTime(delivery)) totals.inTime++;
+    else
+      for (const each of [source, node])
+        if (rumor.wasLostAt(each, dueAt) && run.lacksStorage(each)) totals.restarted.add(run.names[each] as string);
     totals.hasRecipient ||= source !== node;
     if (receivedAt === undefined) {
       const missing = totals.missing.get(rumor) ?? { count: 0, nodes: [], wasLost: false };
@@ -241,11 +255,18 @@ function measureDeliveries(assertion: Assertion, run: RecordedRun): Measurement 
     return withoutEvidence(isOnlySimple(run) ? SIMPLE_MESSAGES : 'no messages were published', run);
   const deadline = deadlineOf(assertion) as DeliveryDeadline;
   const totals = sumDeliveries(deadline, run);
-  const { count, inTime, hasRecipient } = totals;
+  const { count, inTime, hasRecipient, restarted } = totals;
   if (count === 0) return withoutEvidence('no message was due at a matching node that is running', run);
   const result = isBounded(assertion)
     ? compareWithBounds(assertion, (assertion.kind === 'residue' ? count - inTime : inTime) / count)
     : measureDelivered(deadline, totals, run);
+  if (!result.passed && restarted.size > 0) {
+    const advice = 'set "storage: true", or add "memory: kept" to the restart or the churn';
+    return {
+      ...result,
+      measured: `${result.measured}; ${formatNames([...restarted])} lost messages in a restart; ${advice}`,
+    };
+  }
   if (hasRecipient || run.names.length === 1 || (!result.passed && inTime < count)) return result;
   return withoutEvidence('no message had a running recipient other than its origin', run);
 }

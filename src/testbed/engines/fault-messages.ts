@@ -132,7 +132,7 @@ export function toLinkSelectionMessage(selection: LinkSelector): LinkSelection {
 /**
  * Converts a NodeMemory value, or returns `ifUnset` if it is unspecified. Throws INVALID_REQUEST for an unknown value.
  */
-export function readRestartMemory(memory: NodeMemory, ifUnset: RestartMemory = 'kept'): RestartMemory {
+export function readRestartMemory(memory: NodeMemory, ifUnset: RestartMemory = 'lost'): RestartMemory {
   const word = enumToString(NodeMemory, memory);
   if (word === '') throw invalidRequest(`invalid memory value ${String(memory)}: must be 1 (kept) or 2 (lost)`);
   return word === 'lost' || word === 'kept' ? word : ifUnset;

@@ -277,7 +277,7 @@ const CHURN_TABLE = {
  * Parses a churn trace into timeline entries. Each line contains a time, a node and `up` or `down`, in time order.
  *
  * A node whose first line is `up` at a time after 0 is down from time 0. All other nodes are running until their first
- * line. Restarted nodes keep their in-memory state.
+ * line.
  *
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
@@ -314,7 +314,7 @@ function toEntries(row: TextRow, at: number, states: Map<string, TextRow>): Time
   const nodes = [name];
   const crash = (ms: number): TimelineEntry => ({ at: ms, action: { do: 'crash', nodes } });
   if (state === 'down') return [crash(at)];
-  const restart: TimelineEntry = { at, action: { do: 'restart', nodes, memory: 'kept' } };
+  const restart: TimelineEntry = { at, action: { do: 'restart', nodes, memory: 'lost' } };
   if (last !== undefined) return [restart];
   return at === 0 ? [] : [crash(0), restart];
 }

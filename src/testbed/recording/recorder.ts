@@ -551,6 +551,11 @@ export class RumorRecord {
     return this.firstAcceptedAt(node) < Infinity && this.lostAt(node) === Infinity;
   }
 
+  /** Returns whether the node had lost the rumor in a restart, and had not recovered it, just before the time `at`. */
+  wasLostAt(node: number, at: number): boolean {
+    return this.firstAcceptedAt(node) < at && this.storedSince(node, at) === Infinity;
+  }
+
   /** Whether no node has the rumor now. */
   get isLost(): boolean {
     return !this.firstTimes.some((_, node) => this.isStoredAt(node));

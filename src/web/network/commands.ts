@@ -94,7 +94,7 @@ export function handleLinkClick(session: NetworkSession, link: string): Promise<
 
 /** A node lifecycle command that the UI offers as a button. */
 interface NodeCommand {
-  readonly name: 'crash' | 'pause' | 'resume' | 'restart' | 'forget' | 'remove';
+  readonly name: 'crash' | 'pause' | 'resume' | 'restart' | 'restore' | 'remove';
   readonly label: string;
   readonly description: string;
   /** Node states in which the command is available. */
@@ -117,13 +117,13 @@ export const NODE_COMMANDS: readonly NodeCommand[] = [
   {
     name: 'restart',
     label: 'Restart',
-    description: 'Restart the node with its stored messages',
+    description: 'Restart the node without its memory, as after a real crash',
     allowedStates: ['down'],
   },
   {
-    name: 'forget',
-    label: 'Restart without state',
-    description: 'Restart the node under the same name with no stored messages',
+    name: 'restore',
+    label: 'Restart with saved state',
+    description: 'Restart the node with everything that it had in memory',
     allowedStates: ['down'],
   },
   {
@@ -139,8 +139,8 @@ const CALLS: Readonly<Record<NodeCommand['name'], Call>> = {
   crash: (networks, request) => networks.crashNodes(request),
   pause: (networks, request) => networks.pauseNodes(request),
   resume: (networks, request) => networks.resumeNodes(request),
-  restart: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.KEPT }),
-  forget: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.LOST }),
+  restart: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.LOST }),
+  restore: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.KEPT }),
   remove: (networks, request) => networks.removeNodes(request),
 };
 

@@ -216,11 +216,11 @@ function RestartButtons({ api, name: { network, node } }: { readonly api: Api; r
   if (state !== NodeState.DOWN) return null;
   return (
     <p class="buttons">
+      <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.LOST })}>
+        Restart
+      </CommandButton>{' '}
       <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.KEPT })}>
         Restart with saved state
-      </CommandButton>{' '}
-      <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.LOST })}>
-        Restart without state
       </CommandButton>
     </p>
   );

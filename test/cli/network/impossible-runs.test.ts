@@ -7,7 +7,7 @@ import { run } from '../fake-io.js';
 const write = (keys: string) => writeNetworkFile(`nodes: 3\ntopology: ring\n${keys}`);
 const PROGRAMS = 'programs: { node: cat, interface: stdio }';
 const ONE_PROGRAM = 'programs: { nodes: n3, node: cat, interface: stdio }';
-const RESTART = 'timeline: [{ at: 1 s, crash: n2 }, { at: 2 s, restart: n2 }]';
+const RESTART = 'timeline: [{ at: 1 s, crash: n2 }, { at: 2 s, restart: n2, memory: kept }]';
 const ENDLESS = 'workload: { every: 1 s }\nend: 20 s';
 const CHURN = 'churn: { crashes: { every: 1 s, downtime: 1 s }';
 
@@ -27,9 +27,9 @@ test.each([
     'timeline: { at: 5 s, publish: { from: n1, text: a } }\nend: 5 s\nassert: noneLost',
     'this message is published when the run ends',
   ],
-  [`${RESTART}\n${PROGRAMS}`, 'n2 runs as a process, .* write "memory: lost"'],
+  [`${RESTART}\n${PROGRAMS}`, 'n2 runs as a process, .* remove "memory: kept"'],
   [`${RESTART}\nengine: processes`, 'n2 runs as a process'],
-  [`${CHURN}, until: 5 s }\n${ONE_PROGRAM}`, 'n3 runs as a process'],
+  [`${CHURN}, until: 5 s, memory: kept }\n${ONE_PROGRAM}`, 'n3 runs as a process'],
   [`storage: { powerLoss: 50% }\n${PROGRAMS}`, '"powerLoss" applies only to the disks of built-in nodes'],
 ])('network check and network run refuse %j', async (keys, message) => {
   for (const command of ['check', 'run']) {

@@ -42,7 +42,7 @@ test('the Nodes panel controls nodes and links, describes the effect of each com
     .poll(() => nodes.getByRole('row').allTextContents())
     .toEqual([expect.stringContaining('Node'), expect.stringContaining('n6')]);
 
-  await page.getByRole('button', { name: 'Restart without state' }).click();
+  await page.getByRole('button', { name: 'Restart', exact: true }).click();
   await page.getByRole('region', { name: 'Events' }).getByText('n6 restarted without state').waitFor();
   await expect.poll(() => readCaption(page)).not.toContain('n6 crashed');
   const faults = page.getByRole('region', { name: 'Faults' });

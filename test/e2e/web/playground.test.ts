@@ -134,7 +134,7 @@ nodes: [A, B, C]
 topology: line
 links: [{ delay: { normal: { mean: 40 ms, jitter: 15 ms } } }, { loss: 5% }]
 workload: [{ from: A, every: 100 ms, messages: 7 }, { from: B, poisson: 200 ms, until: 2 s }]
-churn: { nodes: [B], crashes: { every: 2 s, downtime: { exponential: 100 ms } }, until: 2 s }
+churn: { nodes: [B], crashes: { every: 2 s, downtime: { exponential: 100 ms } }, until: 2 s, memory: kept }
 timeline: [{ at: 0 s, partition: [C, "*"] }]
 end: 3 s
 assert: [noneLost]

@@ -30,6 +30,7 @@ const UNEVENTFUL_RUN = {
   hasProgramFailed: false,
   hasSelfPublishingNodes: false,
   hasSimpleNodes: false,
+  lacksStorage: () => false,
 };
 
 describe('delivery assertions', () => {

@@ -215,9 +215,9 @@ timeline:
   - {at: 2 s, loss: 30%, on: bob, for: 1 s}
   - {at: 4 s, heal: wall}
   - {at: 5 s, crash: eve}
-  - {at: 6 s, restart: eve, memory: lost}
+  - {at: 6 s, restart: eve}
   - {at: 6.4 s, crash: eve}
-  - {at: 6.6 s, restart: eve}
+  - {at: 6.6 s, restart: eve, memory: kept}
   - {at: 7 s, publish: {from: ann, text: hi}}
   - {at: 8 s, add: {name: dan, neighbors: [ann]}}
   - {at: 9 s, heal: }

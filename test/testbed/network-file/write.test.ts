@@ -77,7 +77,7 @@ describe('formatNetworkFile', () => {
     const scenario = parseNetworkFile(text, 'net.yaml', () => '1000 ann down\n2000 ann up\n');
     expect(read(formatNetworkFile(scenario)).timeline).toEqual([
       { at: 1_000, action: { do: 'crash', nodes: ['ann'] } },
-      { at: 2_000, action: { do: 'restart', nodes: ['ann'], memory: 'kept' } },
+      { at: 2_000, action: { do: 'restart', nodes: ['ann'], memory: 'lost' } },
     ]);
   });
 

@@ -1950,7 +1950,7 @@ export interface RestartAction {
   nodes:
     | NodeSelection
     | undefined;
-  /** Optional. Whether the nodes keep their in-memory state. Unlike in RestartNodes, the default is NODE_MEMORY_KEPT. */
+  /** Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST. */
   memory: NodeMemory;
 }
 

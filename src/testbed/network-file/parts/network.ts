@@ -515,7 +515,7 @@ const fields = record('a network definition', {
   storage: {
     shape: storage,
     description:
-      'If true, each node stores its log on a disk and recovers the log after a restart with `memory: lost`. Use a map to configure disk faults for emulated nodes.',
+      'If true, each node stores its log on a disk and recovers the log after a restart. Use a map to configure disk faults for emulated nodes.',
   },
   pcap: {
     shape: text,

@@ -289,7 +289,7 @@ function actionKind(
 
 /**
  * Returns the fields that are nested under an action's key in a timeline entry. The `memory` field is excluded because
- * it is written next to that key, as in `{ at: 1 s, restart: n3, memory: lost }`.
+ * it is written next to that key, as in `{ at: 1 s, restart: n3, memory: kept }`.
  */
 function nestedFields(fields: FieldDefinitions): FieldDefinitions {
   const { memory: _, ...own } = fields;

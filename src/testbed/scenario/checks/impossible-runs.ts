@@ -133,7 +133,7 @@ function* restartProblems(scenario: Scenario, planned: readonly TimelineEntry[])
     if (name !== undefined)
       yield {
         where,
-        message: `${name} runs as a process, so it cannot keep its memory across a restart; write "memory: lost" in this entry (the default is "kept")`,
+        message: `${name} runs as a process, so it cannot keep its memory across a restart; remove "memory: kept" from this entry`,
       };
   }
 }

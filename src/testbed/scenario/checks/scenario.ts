@@ -584,7 +584,7 @@ function* ineffectiveDiskFaults({ storage, timeline, churn }: Scenario): Generat
   if (restarts.length === 0)
     yield '"powerLoss" has no effect unless a node crashes and restarts, and the file restarts no node';
   else if (restarts.every(({ memory }) => memory === 'kept'))
-    yield '"powerLoss" has no effect because every restart keeps the memory of its node; add "memory: lost" to a restart';
+    yield '"powerLoss" has no effect because every restart keeps the memory of its node; remove "memory: kept" from a restart';
 }
 
 /**

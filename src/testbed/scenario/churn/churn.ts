@@ -27,8 +27,8 @@ export const CHURN_FIELDS = {
   },
   memory: {
     unit: 'memory',
-    description: 'Whether a node keeps or loses its in-memory state when it restarts. A process requires `lost`.',
-    default: 'kept',
+    description: 'Whether a node keeps or loses its in-memory state when it restarts. A process cannot keep it.',
+    default: 'lost',
   },
 } as const satisfies FieldDefinitions;
 

@@ -51,8 +51,8 @@ export const ACTION_KINDS = {
       memory: {
         unit: 'memory',
         description:
-          'Whether a restarted node keeps or loses its in-memory state. A process requires `lost`. Applies only to the `restart` action.',
-        default: 'kept',
+          'Whether a restarted node keeps or loses its in-memory state. A process cannot keep it. Applies only to the `restart` action.',
+        default: 'lost',
       },
     },
     description: 'Restarts crashed nodes.',

@@ -199,7 +199,7 @@ export function restartNodes(
     const { engine } = hosted;
     const nodes = selectAtLeastOne(hosted, selection);
     // By default, nodes lose their state, because that is the only kind of restart that all engines support.
-    const memoryKind = readRestartMemory(memory, 'lost');
+    const memoryKind = readRestartMemory(memory);
     if (memoryKind === 'kept') for (const node of nodes) engine.checkCanKeepState(node);
     const running = nodes.filter((node) => engine.state(node) !== 'down');
     await hosted.execute({ do: 'crash', nodes: namesOf(engine, running) });

@@ -63,7 +63,7 @@ timeline:
   - {at: 500 ms, crash: n9}
   - {at: 800 ms, loss: 50%, on: n5, for: 300 ms, id: noise}
   - {at: 1 s, partition: [[n1, n2, n3], "*"], for: 3 s}
-  - {at: 1.5 s, restart: n9}
+  - {at: 1.5 s, restart: n9, memory: kept}
 assert: [inOrder, {delivered: {within: 2 s}}]`);
     expect(sizeOf(smallest)).toEqual({ nodes: 2, links: 1, steps: 1, messages: 1 });
     expect(smallest.assertions).toMatchObject([{ kind: 'delivered', within: 2_000 }]);

@@ -3079,7 +3079,7 @@ class RestartAction(_message.Message):
     NODES_FIELD_NUMBER: _builtins.int
     MEMORY_FIELD_NUMBER: _builtins.int
     memory: Global___NodeMemory.ValueType
-    """Optional. Whether the nodes keep their in-memory state. Unlike in RestartNodes, the default is NODE_MEMORY_KEPT."""
+    """Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST."""
     @_builtins.property
     def nodes(self) -> Global___NodeSelection:
         """Required. The nodes to restart."""

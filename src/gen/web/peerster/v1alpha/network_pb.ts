@@ -2679,7 +2679,7 @@ export type RestartAction = Message<"peerster.v1alpha.RestartAction"> & {
   nodes?: NodeSelection | undefined;
 
   /**
-   * Optional. Whether the nodes keep their in-memory state. Unlike in RestartNodes, the default is NODE_MEMORY_KEPT.
+   * Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST.
    *
    * @generated from field: peerster.v1alpha.NodeMemory memory = 2;
    */

@@ -141,7 +141,7 @@ function readFault({ id, selection, kind }: Fault): AttachedNetworkView['faults'
 }
 
 async function setState(node: AttachableNode, { runId, state, memory }: SetNodeStateRequest) {
-  await node.setState(runId, readState(state), readRestartMemory(memory));
+  await node.setState(runId, readState(state), readRestartMemory(memory, 'kept'));
   return {};
 }
 
