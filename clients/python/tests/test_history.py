@@ -84,6 +84,65 @@ def test_a_model_can_modify_a_list(popped: list[int | None], verdict: bool) -> N
     assert is_linearizable(history) == verdict
 
 
+class Tally:
+    def __init__(self) -> None:
+        self.count = 0
+
+
+class HashableTally(Tally):
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Tally) and self.count == other.count
+
+    def __hash__(self) -> int:
+        return self.count
+
+
+@pytest.mark.parametrize("initial", [Tally(), HashableTally(), (Tally(), "in a tuple"), None])
+@pytest.mark.parametrize("result", [3, 4, 5])
+def test_a_model_can_modify_any_object(initial: Any, result: int) -> None:
+    def model(state: Any, name: str) -> tuple[Any, int | None]:
+        state = state or Tally()
+        tally = state[0] if isinstance(state, tuple) else state
+        tally.count += name == "add"
+        return state, tally.count if name == "read" else None
+
+    history = History(lambda: 0, model, initial)
+    for end in [history.begin("a", "add") for _ in range(4)]:
+        end()
+        history.check()
+    history.begin("a", "read")(result)
+    assert is_linearizable(history) == (result == 4)
+
+
+def test_equal_objects_are_searched_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("peerster.history._STEP_LIMITS", (2000,))
+    history = History(lambda: 0, lambda tally, _: (tally, None), Tally())
+    for _ in range(20):
+        for end in [history.begin(client, "touch") for client in "abc"]:
+            end()
+    history.begin("a", "touch")("wrong")
+    assert not is_linearizable(history)
+
+
+@pytest.mark.parametrize("wrap", [lambda item: item, lambda item: {"item": [item]}])
+def test_markers_and_arguments_keep_their_identity(wrap: Any) -> None:
+    empty, first, second = object(), Tally(), Tally()
+    for popped in first, second:
+        history = History(lambda: 0, lambda items, *call: queue([] if items is empty else items, *call), empty)
+        history.begin("a", "push", wrap(first))()
+        history.begin("a", "pop")(wrap(popped))
+        assert is_linearizable(history) == (popped is first)
+
+
+def test_completed_counts_the_ended_operations_of_all_keys() -> None:
+    history = History(lambda: 0)
+    ends = [history.begin("a", "get", key=key) for key in "xyz"]
+    assert history.completed == 0
+    for end in ends[:2]:
+        end()
+    assert history.completed == 2
+
+
 def test_values_are_recorded_as_they_were() -> None:
     history, value = History(lambda: 0), [1]
     history.begin("a", "put", value)()

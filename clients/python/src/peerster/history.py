@@ -6,6 +6,7 @@ of Lowe (2017).
 """
 
 from collections.abc import Callable, Hashable, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from itertools import count
@@ -15,8 +16,8 @@ from typing import Any
 Model = Callable[..., tuple[Any, Any]]
 """A sequential specification. ``model(state, name, *arguments)`` returns the next state and the operation's result.
 
-It must be deterministic. States are compared with ``==``, and the search is much faster if they are hashable. A model
-may modify a list, a dict or a set that it receives as the state, but no hashable object.
+It must be deterministic. It receives a deep copy of the state, which it may modify. States are compared with ``==``, or by
+their attributes if their class does not define equality. The search is much faster if they are hashable.
 """
 
 _STEP_LIMITS = (50_000, 500_000, 5_000_000)
@@ -59,12 +60,19 @@ class _Operation:
 
 
 class History:
-    """The operations that clients have performed on independent keys. ``EventLoop.history`` creates it."""
+    """The operations that clients have performed on independent keys. ``EventLoop.history`` creates it.
+
+    Attributes:
+        completed: The number of operations that have ended, on all keys. A history in which nothing ends is
+            linearizable, so a test should also require a minimum.
+    """
 
     def __init__(self, clock: Callable[[], float], model: Model = register, initial: Any = None) -> None:
         if not callable(model):
             raise TypeError(f"invalid model {model!r}: must be a function that returns the next state and the result")
-        self._clock, self._model, self._initial = clock, model, deepcopy(initial)
+        self.completed = 0
+        self._tokens: dict[int, object] = {}  # The objects that must not be copied, by their IDs. See `_snapshot`.
+        self._clock, self._model, self._initial = clock, model, self._copy(initial)
         self._positions = count()
         self._operations: dict[Hashable, list[_Operation]] = {}
         self._unchecked_keys: dict[Hashable, None] = {}  # Only the end of an operation can cause a violation.
@@ -87,14 +95,15 @@ class History:
         """
         if self._model is register:
             register(None, name, *arguments)
-        operation = _Operation(client, name, _snapshot(arguments), next(self._positions), self._clock())
+        operation = _Operation(client, name, self._snapshot(arguments), next(self._positions), self._clock())
         self._operations.setdefault(key, []).append(operation)
 
         def end(result: Any = None) -> None:
             if operation.end < inf:
                 raise AssertionError(f"an operation has returned twice\n{operation}")
             operation.end, operation.end_time = next(self._positions), self._clock()
-            operation.result = _snapshot(result)
+            operation.result = self._snapshot(result)
+            self.completed += 1
             self._unchecked_keys[key] = None
 
         return end
@@ -156,19 +165,23 @@ class History:
             candidates += [(each, placed, used | 1 << i) for i, each in enumerate(unfinished) if not used >> i & 1]
             if (steps := steps + len(candidates)) > max_steps:
                 raise UndecidedError
-            may_change = self._model is not register and _try_hash(state) is None
             for operation, next_placed, next_used in reversed(candidates):
                 if operation.start > due.end:
                     continue
-                own_state = deepcopy(state) if may_change else state
-                next_state, result = self._model(own_state, operation.name, *_snapshot(operation.arguments))
-                if (next_state == state) if operation.end == inf else (result != operation.result):
+                own_state, arguments = state, operation.arguments
+                if self._model is not register:
+                    own_state, arguments = self._copy(state), self._copy(arguments)
+                next_state, result = self._model(own_state, operation.name, *arguments)
+                if operation.end < inf and result != operation.result:
+                    continue
+                contents = self._get_contents(next_state)
+                if operation.end == inf and contents == self._get_contents(state):
                     continue
                 # An order that reaches the same state with fewer unfinished operations can do all that this order can.
-                rivals = seen.setdefault((next_placed, _try_hash(next_state)), [])
+                rivals = seen.setdefault((next_placed, _try_hash(contents)), [])
                 steps += len(rivals) // 8  # A comparison costs a fraction of a step.
-                if all(rival & ~next_used or other != next_state for rival, other in rivals):
-                    rivals.append((next_used, next_state))
+                if all(rival & ~next_used or other != contents for rival, other in rivals):
+                    rivals.append((next_used, contents))
                     stack.append((next_placed, next_used, next_state))
         return culprit
 
@@ -198,17 +211,47 @@ class History:
         sources = [next((each for each in reversed(earlier) if value in each.arguments), None) for value in results]
         return [each for each in operations if each in core or each in sources]
 
+    def _snapshot(self, value: Any) -> Any:
+        """Copies an argument or a result, which can change later, such as a list that a program returns and then extends.
+
+        An object that is compared by identity would differ from its copy, so it is never copied, even within a state.
+        """
+        self._tokens.update((id(each), each) for each in _list_elements(value) if _is_compared_by_identity(each))
+        return self._copy(value)
+
+    def _copy(self, value: Any) -> Any:
+        if type(value) in (object, str, int):  # A plain object is a marker, such as EMPTY = object().
+            return value
+        if type(value) is tuple:
+            return tuple(map(self._copy, value))
+        return deepcopy(value, dict(self._tokens))
+
+    def _get_contents(self, state: Any) -> Any:
+        """Returns a value that is equal for copies of a state, so that the search does not visit them again."""
+        if _is_compared_by_identity(state) and type(state) is not object and id(state) not in self._tokens:
+            with suppress(TypeError):  # A function or a class, which is never copied.
+                return state.__reduce_ex__(4)
+        return state
+
+
+def _is_compared_by_identity(value: object) -> bool:
+    return value is not None and type(value).__eq__ is object.__eq__
+
+
+def _list_elements(value: object) -> list[object]:
+    """Returns the contents of nested containers."""
+    if isinstance(value, dict):
+        value = list(value.items())
+    if isinstance(value, list | tuple | set | frozenset):
+        return [element for each in value for element in _list_elements(each)]
+    return [value]
+
 
 def _try_hash(value: Any) -> int | None:
     try:
         return hash(value)
     except TypeError:
         return None
-
-
-def _snapshot[T](value: T) -> T:
-    """Copies a value that can change later, such as a list that a program returns and then extends."""
-    return deepcopy(value) if _try_hash(value) is None else value
 
 
 def _format_call(name: str, arguments: Sequence[Any]) -> str:
