@@ -122,6 +122,66 @@ def test_a_failure_to_load_the_tests_or_to_start_peerster_needs_review(pytester:
     assert "needs review: Peerster could not start" in grade(pytester, "--peerster-program=missing")[1]["test_a"][1]
 
 
+@pytest.mark.parametrize("statement", ["pytest.importorskip('part2')", "import part2"])
+def test_a_file_that_is_not_loaded_needs_review(pytester: pytest.Pytester, statement: str) -> None:
+    pytester.makepyfile(
+        test_a="import pytest\n@pytest.mark.points(10)\ndef test_a(): pass", test_b=f"import pytest\n{statement}"
+    )
+    results, tests = grade(pytester, "--continue-on-collection-errors")
+    assert results["output"] == "10 of 10 points; the submission needs review, because the total lacks test_b.py"
+    assert "part2" in tests["test_b.py"][1]
+
+
+def test_grades_agree_with_the_outcomes_of_reruns_and_timeouts(pytester: pytest.Pytester) -> None:
+    # Reports as pytest-rerunfailures does. If that plugin were installed, every other test would load it too.
+    pytester.makeconftest("""
+        from _pytest.runner import runtestprotocol
+
+        def pytest_runtest_protocol(item, nextitem):
+            for attempt in range(3):
+                reports = runtestprotocol(item, nextitem=nextitem, log=False)
+                has_failed = any(report.failed for report in reports)
+                for report in reports:
+                    report.outcome = "rerun" if report.failed and attempt < 2 else report.outcome
+                    item.ihook.pytest_runtest_logreport(report=report)
+                if not has_failed:
+                    break
+            return True
+    """)
+    pytester.makepyfile("""
+        import itertools, time, peerster, pytest
+
+        pytestmark = pytest.mark.points(0)
+        attempts = itertools.count()
+
+        def test_flaky(): assert next(attempts) == 2
+        def test_wrong(): assert False
+        def test_undecided(): raise peerster.UndecidedError
+
+        @pytest.mark.timeout(0.1, func_only=True)
+        def test_hangs(): time.sleep(60)
+
+        def test_last(): pass
+    """)
+    results, tests = grade(pytester, "--junit-xml=junit.xml")
+    assert [test["status"] for test in results["tests"]] == ["passed", "failed", "failed", "failed", "passed"]
+    assert [name for name, (_, text) in tests.items() if "needs review" in text] == ["test_undecided"]
+    assert 'failures="3" skipped="0"' in (pytester.path / "junit.xml").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("file", ["pytest.ini", "conftest.py"])
+def test_a_course_keeps_its_own_points_marker(pytester: pytest.Pytester, file: str) -> None:
+    registrations = {
+        "pytest.ini": "[pytest]\nmarkers = points(value): weight",
+        "conftest.py": "def pytest_configure(config): config.addinivalue_line('markers', 'points: weight')",
+    }
+    pytester.makepyfile("import pytest\n@pytest.mark.points(value=5)\ndef test_a(): pass")
+    pytester.runpytest_inprocess().stdout.fnmatch_lines(["*invalid points marker*"])
+    (pytester.path / file).write_text(registrations[file], encoding="utf-8")
+    pytester.runpytest_inprocess().assert_outcomes(passed=1)
+    assert "invalid points marker" in pytester.runpytest_inprocess("--peerster-grades=grades.json").stderr.str()
+
+
 @pytest.mark.parametrize(
     ("marker", "flags", "error"),
     [
@@ -130,6 +190,7 @@ def test_a_failure_to_load_the_tests_or_to_start_peerster_needs_review(pytester:
         ("points(-1)", [], "invalid points marker"),
         ("points(1, seconds=3)", [], "invalid points marker"),
         ("points(1)", ["-n1"], "remove -n"),
+        ("points(1)", ["--dist=load", "--tx=popen"], "remove -n or --tx"),
     ],
 )
 def test_a_mistake_of_the_instructor_produces_no_grade(

@@ -4,7 +4,7 @@ import json
 import os
 import re
 from collections.abc import Generator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
@@ -14,6 +14,8 @@ from pytest_peerster._runs import name_without_repetitions, replay_command
 
 _MAX_FEEDBACK_CHARACTERS = 20_000
 _REVIEW = "This test needs review"
+_DOUBT_ATTRIBUTE = "peerster_doubt"
+"""Attribute of a report, with the reason why its failure may not be the submission's fault."""
 
 
 @dataclass
@@ -22,34 +24,40 @@ class _Test:
 
     name: str
     points: float
-    remaining_runs: int = 0
+    remaining_runs: set[str] = field(default_factory=set)
     failure: str | None = None
 
     @property
+    def has_passed(self) -> bool:
+        return self.failure is None and not self.remaining_runs
+
+    @property
     def score(self) -> float:
-        return self.points if self.failure is None and not self.remaining_runs else 0
+        return self.points if self.has_passed else 0
 
 
 class Grader:
     """A pytest plugin that rewrites the file around every run, because a submission can end the process at any time."""
 
     def __init__(self, config: pytest.Config, path: str) -> None:
-        if config.getoption("numprocesses", None):
-            raise pytest.UsageError("--peerster-grades runs the tests in one process: remove -n")
+        if config.getoption("tx", None):  # pytest-xdist also derives this option from -n.
+            raise pytest.UsageError("--peerster-grades runs the tests in one process: remove -n or --tx")
         self._path = config.invocation_params.dir / path
         self._tests: dict[str, _Test] = {}
         self._test_of_run: dict[str, _Test] = {}
         self._ending = "pytest has run no test."  # The explanation for all that is unfinished if the process ends now.
         self._summary = ""
-        self._doubt = ""  # The reason why the failure of the current run may not be the submission's fault.
+        self._unloaded: list[str] = []  # The files and directories whose tests and points are unknown.
         try:
             self._write()
         except OSError as error:
             raise pytest.UsageError(f'invalid --peerster-grades value "{path}": {error}') from error
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
-        if report.failed:
+        if not report.passed:
             self._ending = f"pytest could not load the tests.\n{report.longreprtext}"
+            self._unloaded.append(name := report.nodeid or ".")
+            self._tests[name] = _Test(name, 0, failure=_format_feedback(f"{_REVIEW}: {self._ending}"))
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection_finish(self, session: pytest.Session) -> None:
@@ -60,7 +68,7 @@ class Grader:
             if (marker := read_points(item)) is None:
                 raise pytest.UsageError(f"{name} has no points: add @pytest.mark.points(N), or deselect the test")
             test = self._tests.setdefault(name, _Test(name.partition("::")[2] if has_one_file else name, marker.points))
-            test.remaining_runs += 1
+            test.remaining_runs.add(item.nodeid)
             self._test_of_run[item.nodeid] = test
         # pytest would run all tests with one seed first, so that an exit would leave every test unfinished.
         positions = {test.name: position for position, test in enumerate(self._tests.values())}
@@ -71,22 +79,26 @@ class Grader:
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
         if (test := self._test_of_run[item.nodeid]).failure is not None:
             pytest.skip("the test has failed with an earlier seed")
+        test.remaining_runs.add(item.nodeid)  # pytest-rerunfailures can start a run again.
         self._ending = f"grading stopped during or after {test.name}. Replay:\n{replay_command(item, set(), [])}"
         self._write()
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, object, object]:
-        self._doubt = _find_doubt(call.excinfo.value) if call.excinfo else ""
-        return (yield)
+        report = yield
+        setattr(report, _DOUBT_ATTRIBUTE, _find_doubt(call.excinfo.value) if call.excinfo else "")
+        return report
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         test = self._test_of_run[report.nodeid]
-        if test.failure is None and not report.passed:
-            doubt = "it was skipped, or is expected to fail" if report.skipped else self._doubt
+        if test.failure is None and (report.failed or report.skipped):  # pytest-rerunfailures adds the outcome "rerun".
+            doubt = (
+                "it was skipped, or is expected to fail" if report.skipped else getattr(report, _DOUBT_ATTRIBUTE, "")
+            )
             test.failure = _format_feedback((f"{_REVIEW}: {doubt}.\n" if doubt else "") + report.longreprtext)
             self._write()
         if report.when == "teardown":
-            test.remaining_runs -= 1
+            test.remaining_runs.discard(report.nodeid)
             if not test.remaining_runs:
                 self._write()
 
@@ -99,15 +111,18 @@ class Grader:
             unfinished = _format_feedback(f"{_REVIEW}: {self._ending}") if test.remaining_runs else ""
             output = unfinished if test.failure is None else test.failure
             review_count += output.startswith(_REVIEW)
-            entry = {"name": test.name, "score": test.score, "max_score": test.points}
+            status = "passed" if test.has_passed else "failed"
+            entry = {"name": test.name, "score": test.score, "max_score": test.points, "status": status}
             entries.append(entry | {"output": output} if output else entry)
         score, total = (
             sum(each.score for each in self._tests.values()),
             sum(each.points for each in self._tests.values()),
         )
         self._summary = f"{score:g} of {total:g} points"
-        if not entries:
+        if not self._test_of_run:
             self._summary = _format_feedback(f"The submission needs review: {self._ending}")
+        elif self._unloaded:
+            self._summary += f"; the submission needs review, because the total lacks {', '.join(self._unloaded)}"
         elif review_count:
             self._summary += (
                 f"; the submission needs review, because {review_count} of {len(entries)} tests are undecided"

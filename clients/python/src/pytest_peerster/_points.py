@@ -1,6 +1,7 @@
 """A pytest plugin for the ``points`` marker, which limits a test's CPU time. Other processes do not use up that time."""
 
 import math
+import re
 import signal
 import threading
 import traceback
@@ -28,7 +29,7 @@ class CheckerTimeout(pytest.fail.Exception):  # type: ignore[misc, name-defined]
 
 def read_points(item: pytest.Item) -> Points | None:
     """Raises pytest.UsageError if the marker is invalid."""
-    if (marker := item.get_closest_marker("points")) is None:
+    if (marker := item.get_closest_marker("points")) is None or _is_foreign_marker(item.config):
         return None
     try:
         points = Points(*marker.args, **marker.kwargs)
@@ -38,6 +39,12 @@ def read_points(item: pytest.Item) -> Points | None:
         pass
     advice = "must be points(N) or points(N, cpu_seconds=S), with N at least 0 and S above 0"
     raise pytest.UsageError(f"invalid points marker of {item.nodeid}: {advice}")
+
+
+def _is_foreign_marker(config: pytest.Config) -> bool:
+    """Returns whether the project has registered a ``points`` marker of its own, and does not use it for grades."""
+    count = sum(re.match(r"\s*points\s*([(:]|$)", line) is not None for line in config.getini("markers"))
+    return count > 1 and not config.getoption("--peerster-grades")
 
 
 def pytest_configure(config: pytest.Config) -> None:
