@@ -3,7 +3,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directories: [/, /docs, /bench/gossipsub]
+    directories: [/, /docs]
     schedule: { interval: monthly }
     groups:
       npm: { patterns: ["*"] }

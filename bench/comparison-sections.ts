@@ -11,9 +11,9 @@ import {
   formatWorkloadTables,
 } from './harness/comparison-report.js';
 import type { Results } from './harness/results.js';
-import { NATS_VERSION, SERF_VERSION } from './measurements/comparison-driver.js';
+import { NATS_VERSION } from './measurements/comparison-driver.js';
 import { FIRST_BURSTS, MEASURED_TURNS, PAUSE_MS, WARM_UP_SINGLES, WARM_UP_TURNS } from './measurements/jetstream.js';
-import { BATCHED_MESSAGES, CALL_COUNT, LATENCY_SAMPLES, SERF_LATENCY_SAMPLES } from './measurements/new-cluster.js';
+import { BATCHED_MESSAGES, CALL_COUNT, LATENCY_SAMPLES } from './measurements/new-cluster.js';
 import { WARM_TESTS, WARM_UP_TESTS } from './measurements/whole-test.js';
 
 export function formatComparisonSections(results: Results): string {
@@ -49,9 +49,7 @@ ${formatRow(results, 'whole-test.total.warm-emulated.nats-ratio')} times as long
   all of them.
 - **Kill and restart a node** ends when one more message has reached all five watchers. The killed JetStream server does not
   store the stream, and the consumer for its new watcher is created in advance, so the step needs no election.
-- **Total memory** is the proportional set size (PSS) of all server processes before the restart, which counts shared pages once.
-
-Serf does not run this test, because its events are best-effort and one lost event can stall the test for about a minute.`;
+- **Total memory** is the proportional set size (PSS) of all server processes before the restart, which counts shared pages once.`;
 }
 
 function formatNewCluster(results: Results): string {
@@ -65,20 +63,18 @@ shows the median and the range of the rounds. Every round starts each system onc
 
 ${formatNewClusterTable(results)}
 
-Peerster has a much lower latency than Serf, but is slower than both kinds of NATS. It needs the most memory, and takes
-the longest to start. The
+Peerster is slower than both kinds of NATS. It needs the most memory, and takes the longest to start. The
 [floor](#a-healthy-cluster-beside-a-minimal-nodejs-program), a Node.js program without any protocol, shows how much of
 that cost comes from the platform.
 
 - **Time from the start to the first delivery** runs from the start of the first process until all five watchers have the
-  first message. It includes Serf's join, and JetStream's election and the creation of its stream and consumers. In some
+  first message. It includes JetStream's election and the creation of its stream and consumers. In some
   rounds, JetStream elects a leader only after an election timeout of several seconds.
 - **Latency until delivery everywhere** is the median time from a call until all five watchers have its message, over the
-  next ${LATENCY_SAMPLES} messages (${SERF_LATENCY_SAMPLES} for Serf). Each call follows the delivery of the previous message.
+  next ${LATENCY_SAMPLES} messages. Each call follows the delivery of the previous message.
 - **Messages delivered per second** covers ${CALL_COUNT} further calls, each of which follows the response to the previous call.
   The time ends at the last delivery, because a system can accept calls much faster than it delivers their messages.
-  Serf may drop or reorder events, and only its delivered events count. With the other systems, a run fails unless every
-  watcher receives all of these messages in order.
+  A run fails unless every watcher receives all of these messages in order.
 - **Memory per server** is the mean resident memory after those calls. It includes the pages of the executable, which the
   five servers share.
 
@@ -89,7 +85,6 @@ delivers ${formatRow(results, 'new-cluster.batch-rate.jetstream')}.
 | System | Setup | A call returns when | Copies that are stored |
 | --- | --- | --- | --- |
 | Peerster | \`--peers\` lists the other nodes. The default output goes to \`/dev/null\`, and only errors are logged. | The node has stored the message | Five |
-| Serf ${SERF_VERSION} | User events with the default \`lan\` profile | The agent has queued the event | Recent events only |
 | JetStream ${NATS_VERSION} | A stream in memory with the default of one replica | The stream has stored the message | One |
 | Core NATS ${NATS_VERSION} | One subject | The server has answered a flush | None |
 | Floor | One server forwards to the other four | The server has stored the message | Five |`;

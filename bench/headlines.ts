@@ -18,8 +18,7 @@ export const HEADLINES: readonly Headline[] = [
   {
     heading: 'Latency',
     text: `Ten nodes in one process form a random 4-regular graph over loopback and publish 100-byte messages one at a time.
-The baseline forwards UDP datagrams along a precomputed tree. The js-libp2p implementation of gossipsub does more work
-than Peerster, because it encrypts its traffic and runs over TCP. The tree results apply after the trees have formed, so
+The baseline forwards UDP datagrams along a precomputed tree. The tree results apply after the trees have formed, so
 a node's first message takes longer. Nodes use trees by default, and mongering in the course mode.`,
     charts: [
       {
@@ -29,7 +28,6 @@ a node's first message takes longer. Nodes use trees by default, and mongering i
           'bare UDP (baseline)': 'latency.bare.median',
           'Peerster, tree': 'latency.tree.median',
           'Peerster, mongering': 'latency.mongering.median',
-          'js-libp2p gossipsub': 'latency.gossipsub.median',
         },
       },
     ],

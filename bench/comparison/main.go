@@ -1,7 +1,7 @@
 // Command comparison-bench measures a cluster of five servers from the publishing clients to the watching clients, and
 // prints the metrics as JSON. bench/measurements/comparison-driver.ts runs it. It requires Linux.
 //
-// The servers are Peerster, NATS JetStream, core NATS, Serf or the floor, which is a minimal Node.js program that serves
+// The servers are Peerster, NATS JetStream, core NATS or the floor, which is a minimal Node.js program that serves
 // as a baseline (see floor.go).
 //
 // The servers keep running while the program reads one command per line from its standard input, so that the caller can
@@ -13,8 +13,7 @@
 //	calls COUNT      makes COUNT calls with one message each, and waits only for the response before the next call
 //
 // With -cold, the cluster is ready when a first message has reached all watchers, and the first line reports that time.
-// The program fails unless every watcher receives every message once, unchanged and in the order of its sender. The only
-// exception is Serf, which may drop and reorder the messages of a calls command.
+// The program fails unless every watcher receives every message once, unchanged and in the order of its sender.
 // With -fault, the program runs the workload in faults.go instead.
 package main
 
@@ -47,14 +46,12 @@ const (
 	latencyPause = 2 * time.Millisecond
 	// The pause keeps a system's deferred work, such as garbage collection, out of the next system's turn.
 	burstPause = 100 * time.Millisecond
-	// If Serf delivers nothing for ten gossip intervals, its gossip has dropped the remaining events.
-	serfIdleTimeout = 2 * time.Second
-	runTimeout      = 10 * time.Minute
+	runTimeout = 10 * time.Minute
 )
 
 var (
-	system     = flag.String("system", "", "system to measure: peerster, jetstream, nats, serf or floor")
-	program    = flag.String("program", "", "path of peerster.cjs, nats-server, serf or floor.cjs")
+	system     = flag.String("system", "", "system to measure: peerster, jetstream, nats or floor")
+	program    = flag.String("program", "", "path of peerster.cjs, nats-server or floor.cjs")
 	node       = flag.String("node", "node", "path of Node.js")
 	directory  = flag.String("directory", "", "empty directory for keys and data")
 	onDisk     = flag.Bool("disk", false, "store the messages on disk")
@@ -98,10 +95,6 @@ type workload struct {
 	// pending is the number of outstanding deliveries. The watcher that reduces it to zero sends the time to delivered.
 	pending   atomic.Int64
 	delivered chan time.Time
-	// isOverloaded is set once Serf has accepted more events than it can gossip. It then drops and reorders events.
-	isOverloaded atomic.Bool
-	// lastDeliveredAt is recorded only while isOverloaded is set.
-	lastDeliveredAt atomic.Pointer[time.Time]
 }
 
 func main() {
@@ -117,12 +110,10 @@ func main() {
 		c = startJetStream()
 	case "nats":
 		c = startCoreNATS()
-	case "serf":
-		c = startSerf()
 	case "floor":
 		c = startFloor()
 	default:
-		log.Fatalf("invalid -system value %q: must be peerster, jetstream, nats, serf or floor", *system)
+		log.Fatalf("invalid -system value %q: must be peerster, jetstream, nats or floor", *system)
 	}
 	output := json.NewEncoder(os.Stdout)
 	if *fault == "" {
@@ -217,36 +208,14 @@ func (w *workload) measureLatency(count int, pause time.Duration) map[string]flo
 }
 
 // measureCalls returns the messages per second that reach a watcher when one caller publishes them, and the mean
-// resident memory of a server afterward in MB. Messages that Serf drops do not count.
+// resident memory of a server afterward in MB.
 func (w *workload) measureCalls(count int) map[string]float64 {
-	deliver := w.deliver
-	if *system == "serf" {
-		deliver = w.deliverBestEffort
-	}
-	elapsed := deliver(count)
-	dropped := float64(w.pending.Load()) / float64(serverCount**watchers)
+	elapsed := w.deliver(count)
 	_, residentBytes := serverUsage()
 	return map[string]float64{
-		"rate":   (float64(count) - dropped) / elapsed.Seconds(),
+		"rate":   float64(count) / elapsed.Seconds(),
 		"memory": float64(residentBytes) / serverCount / 1e6,
 	}
-}
-
-// deliverBestEffort publishes count messages, and returns the time until the last delivery. Lost deliveries stay pending.
-func (w *workload) deliverBestEffort(count int) time.Duration {
-	w.isOverloaded.Store(true)
-	w.pending.Add(int64(count * serverCount * *watchers))
-	start := time.Now()
-	w.lastDeliveredAt.Store(&start)
-	w.publishSequentially(count)
-	for time.Since(*w.lastDeliveredAt.Load()) < serfIdleTimeout {
-		select {
-		case deliveredAt := <-w.delivered:
-			return deliveredAt.Sub(start)
-		case <-time.After(retryInterval()):
-		}
-	}
-	return w.lastDeliveredAt.Load().Sub(start)
 }
 
 // deliver publishes count messages, and returns the time until all watchers have them.
@@ -306,9 +275,7 @@ func (w *workload) newVerifier(watcher int) func([]byte) {
 			log.Fatalf("watcher %d received a payload of %d bytes that was not published", watcher, len(payload))
 		}
 		sender, sequence := binary.BigEndian.Uint32(payload), binary.BigEndian.Uint32(payload[4:])
-		if w.isOverloaded.Load() {
-			w.lastDeliveredAt.Store(new(time.Now()))
-		} else if sequence != next[sender] {
+		if sequence != next[sender] {
 			log.Fatalf("watcher %d received message %d of sender %d instead of %d", watcher, sequence, sender, next[sender])
 		}
 		next[sender]++

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"log"
 	"math/rand/v2"
 	"net"
@@ -54,7 +53,6 @@ func startProcess(name string, args []string) *exec.Cmd {
 // stopServers kills the servers and waits for them, so that they no longer write to the directory.
 func stopServers() {
 	stopping.Store(true)
-	log.SetOutput(io.Discard) // Serf's client logs each broken connection.
 	for _, server := range servers {
 		_ = server.Process.Kill() // Kill fails only if the server has already exited.
 	}

@@ -58,7 +58,7 @@ Three more workloads compare the CPU time of a Go, a Python and a TypeScript tes
 commit's hash to that file, and give the reason in the commit message.
 
 The duet measures neither memory nor time spent waiting, so the check then enforces the following guards from
-\`bench/thresholds.ts\`. They leave room for noise, and are not performance targets. The results of NATS, Serf and gossipsub
+\`bench/thresholds.ts\`. They leave room for noise, and are not performance targets. The results of NATS
 have no guards. Each benchmark runs one round. If a result misses its limit, or if the CPU time has risen by more than 1.5%, the check runs four more rounds
 and uses the median of all rounds.
 
@@ -66,7 +66,7 @@ ${formatTable(guards, 'description')}
 
 ## Run the benchmarks
 
-The benchmarks need Linux, Python, and Go 1.27 or later. They install nats-server, Serf and other Node.js versions into
+The benchmarks need Linux, Python, and Go 1.27 or later. They install nats-server and other Node.js versions into
 \`.cache\`. The duet also needs \`taskset\` and a clone that has the pinned commit. If a benchmark cannot run, the command runs
 the other benchmarks and then fails. Use an idle machine for everything except the duet.
 
@@ -75,7 +75,7 @@ the other benchmarks and then fails. Use an idle machine for everything except t
 | \`make bench-check\` | Runs the duet and the benchmarks that have guards, and fails after a regression. Changes no tracked files. |
 | \`make bench-check ARGS="--only=duet --base=HEAD"\` | Runs only the duet, and compares the working tree with \`HEAD\` instead of the pinned commit. |
 | \`make bench\` | Runs the benchmarks without the duet, saves the results in \`bench/results.json\`, and regenerates this page, its charts and the README's figures. |
-| \`make bench ARGS=--only=whole-test,new-cluster,jetstream,failures\` | Repeats only the comparisons with NATS and Serf, which take up to about 15 minutes each. |
+| \`make bench ARGS=--only=whole-test,new-cluster,jetstream,failures\` | Repeats only the comparisons with NATS, which take up to about 15 minutes each. |
 | \`make bench ARGS=--saved\` | Regenerates this page, its charts and the README's figures from the saved results. |
 
 Both targets accept these options in \`ARGS\`:

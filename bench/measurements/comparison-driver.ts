@@ -11,9 +11,7 @@ import { withDirectory } from '../harness/process.js';
 import { PROGRAM_PATH } from '../harness/program.js';
 
 export const NATS_VERSION = 'v2.15.4';
-export const SERF_VERSION = 'v0.11.0';
 const NATS_PATH = resolve(`.cache/go/nats-${NATS_VERSION}/nats-server`);
-const SERF_PATH = resolve(`.cache/go/serf-${SERF_VERSION}/serf`);
 const FLOOR_PATH = resolve('.cache/bench/floor.cjs');
 const DRIVER_PATH = resolve('.cache/go/bin/comparison-bench');
 const WHOLE_TEST_PATH = `${DRIVER_PATH}.test`;
@@ -27,7 +25,6 @@ export const SYSTEMS = {
   },
   jetstream: { label: 'JetStream', flags: { system: 'jetstream', program: NATS_PATH } },
   nats: { label: 'core NATS', flags: { system: 'nats', program: NATS_PATH } },
-  serf: { label: 'Serf', flags: { system: 'serf', program: SERF_PATH } },
   floor: { label: 'the floor', flags: { system: 'floor', program: FLOOR_PATH } },
 };
 export type System = keyof typeof SYSTEMS;
@@ -50,7 +47,7 @@ export interface Driver {
   readonly run: (command: DriverCommand, count: number) => Promise<Metrics>;
 }
 
-/** Builds the Go program and the floor, and installs the other programs. Throws or returns the reason if a step fails. */
+/** Builds the Go program and the floor, and installs NATS. Throws or returns the reason if a step fails. */
 export function buildPrograms(jobs: readonly Job[]): string | undefined {
   // Like Peerster, the floor starts from a bundle that includes its packages.
   buildSync({ entryPoints: ['bench/workers/floor.ts'], outfile: FLOOR_PATH, bundle: true, platform: 'node' });
@@ -58,15 +55,12 @@ export function buildPrograms(jobs: readonly Job[]): string | undefined {
     spawnSync('go', args, { cwd: 'bench/comparison', stdio: 'inherit', env: { ...process.env, ...env } }).status === 0;
   if (!go(['build', '-o', DRIVER_PATH, '.']) || !go(['test', '-c', '-o', WHOLE_TEST_PATH, '.']))
     return 'cannot build bench/comparison, which needs Linux and Go 1.27 or later';
-  // A missing NATS or Serf must not fail `make bench-check`, which runs only Peerster's jobs.
+  // A missing NATS must not fail `make bench-check`, which runs only Peerster's jobs.
   if (jobs.every(({ name }) => name.endsWith('peerster'))) return undefined;
-  const servers = [
-    [NATS_PATH, `github.com/nats-io/nats-server/v2@${NATS_VERSION}`],
-    [SERF_PATH, `github.com/hashicorp/serf/cmd/serf@${SERF_VERSION}`],
-  ] as const;
-  for (const [path, module] of servers)
-    if (!existsSync(path) && !go(['install', module], { GOBIN: dirname(path) })) return `cannot install ${module}`;
-  return undefined;
+  const nats = `github.com/nats-io/nats-server/v2@${NATS_VERSION}`;
+  return existsSync(NATS_PATH) || go(['install', nats], { GOBIN: dirname(NATS_PATH) })
+    ? undefined
+    : `cannot install ${nats}`;
 }
 
 function formatFlags(flags: DriverFlags): string[] {

@@ -1,16 +1,15 @@
-// Measures what a test harness does: it starts five default nodes and publishes with single calls. Serf, JetStream, core
+// Measures what a test harness does: it starts five default nodes and publishes with single calls. JetStream, core
 // NATS and the floor run the same workload. Every round starts new processes, so nothing is warmed up.
 
 import { type Job, type Measurement, metricRow, ratioRow } from '../harness/measurement.js';
 import { buildPrograms, SYSTEM_NAMES, SYSTEMS, type System, withDriver } from './comparison-driver.js';
 
-/** Number of messages whose latency is measured. Serf gets fewer, because each of them waits for a gossip interval. */
+/** Number of messages whose latency is measured. */
 export const LATENCY_SAMPLES = 150;
-export const SERF_LATENCY_SAMPLES = 10;
 export const CALL_COUNT = 500;
 export const BATCHED_MESSAGES = 50_000;
 
-export const NEW_CLUSTER_SYSTEMS = ['peerster', 'serf', 'jetstream', 'nats', 'floor'] as const;
+export const NEW_CLUSTER_SYSTEMS = ['peerster', 'jetstream', 'nats', 'floor'] as const;
 
 export const NEW_CLUSTER_METRICS = [
   { name: 'latency', label: 'Latency until delivery everywhere', unit: 'ms' },
@@ -25,7 +24,7 @@ function jobOf(system: System): Job {
     run: () =>
       withDriver({ system, cold: true, sequential: true }, async ({ initial, run }) => ({
         ...initial,
-        ...(await run('singles', system === 'serf' ? SERF_LATENCY_SAMPLES : LATENCY_SAMPLES)),
+        ...(await run('singles', LATENCY_SAMPLES)),
         ...(await run('calls', CALL_COUNT)),
       })),
   };
@@ -51,7 +50,7 @@ const batchRows = SYSTEM_NAMES.map((system) =>
 
 export const newCluster: Measurement = {
   name: 'new-cluster',
-  description: 'Five newly started default nodes with single calls, beside Serf, JetStream, core NATS and the floor',
+  description: 'Five newly started default nodes with single calls, beside JetStream, core NATS and the floor',
   repetitions: 5,
   checkPrerequisites: buildPrograms,
   jobs: [...NEW_CLUSTER_SYSTEMS.map(jobOf), ...SYSTEM_NAMES.map(batchJobOf)],

@@ -1,7 +1,5 @@
-// A common interface to the three broadcast implementations that the latency benchmark compares.
+// A common interface to the two broadcast implementations that the latency benchmark compares.
 
-import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { textOf } from '../../src/core/protocol/content.js';
 import { readEntry } from '../../src/node/log-reader.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
@@ -13,7 +11,7 @@ export interface BroadcastNetwork {
   publish(node: number, text: string): void;
   /** Registers a listener that is called whenever a node receives a message from another origin. */
   onArrival(listener: (text: string) => void): void;
-  /** Returns the number of datagrams sent so far. Always 0 for a network that uses TCP. */
+  /** Returns the number of datagrams sent so far. */
   datagrams(): number;
 }
 
@@ -37,19 +35,6 @@ export async function openPeersterNetwork(options: BenchNetworkOptions): Promise
       }
     },
   };
-}
-
-/** Imported at run time instead of being bundled, because js-libp2p is installed in its own directory. */
-const GOSSIPSUB = 'bench/gossipsub/network.mjs';
-
-interface GossipsubModule {
-  openGossipsub(links: readonly (readonly number[])[]): Promise<Omit<BroadcastNetwork, 'datagrams'>>;
-}
-
-/** Starts a network of js-libp2p gossipsub nodes with the same topology. */
-export async function openGossipsubNetwork(options: BenchNetworkOptions): Promise<BroadcastNetwork> {
-  const module = (await import(pathToFileURL(resolve(GOSSIPSUB)).href)) as GossipsubModule;
-  return { ...(await module.openGossipsub(linksOf(options))), datagrams: () => 0 };
 }
 
 /**

@@ -1,17 +1,12 @@
-// Measures the broadcast latency of Peerster, gossipsub or plain sockets, with one message in flight at a time.
+// Measures the broadcast latency of Peerster or plain sockets, with one message in flight at a time.
 
 import { percentile } from '../../src/testbed/recording/statistics.js';
 import { handleRequests } from '../harness/handle-requests.js';
-import {
-  type BroadcastNetwork,
-  openBareNetwork,
-  openGossipsubNetwork,
-  openPeersterNetwork,
-} from './broadcast-network.js';
+import { type BroadcastNetwork, openBareNetwork, openPeersterNetwork } from './broadcast-network.js';
 import { createPayload } from './messages.js';
 import type { BenchNetworkOptions } from './network.js';
 
-const PROGRAMS = { peerster: openPeersterNetwork, gossipsub: openGossipsubNetwork, bare: openBareNetwork };
+const PROGRAMS = { peerster: openPeersterNetwork, bare: openBareNetwork };
 
 interface LatencyParams extends BenchNetworkOptions {
   readonly program: keyof typeof PROGRAMS;
