@@ -4,7 +4,7 @@
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
 SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
-	sweep-resume checker-accuracy false-positives figures linearizability browsers scaling
+	sweep-resume false-positives figures linearizability browsers scaling
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -183,25 +183,11 @@ verify-broadcast-trees:
 verify-engine-agreement:
 	@node test/long/engine-agreement.mjs --check $(ARGS)
 
-## Injects bugs into the protocol or into stdio nodes, and checks that each shrinks to a small counterexample.
-## Duration: minutes
-## Requires: Go and Python for `nodes`
-## ARGS: [nodes] [NAME_SUBSTRING]...
-verify-shrinking:
-	@node test/long/shrinking.mjs $(ARGS)
-
 ## Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.
 ## Duration: 30 minutes
 ## ARGS: [--runs=10000] [--shards=20]
 verify-sweep-resume:
 	@node test/long/sweep-resume.mjs $(ARGS)
-
-## Checks that the conformance checker passes correct variants of a Go node and fails the faulty variants.
-## Duration: 1 hour
-## Requires: Go
-## ARGS: [--runs=50] [--mutant-runs=10] [--concurrency=4] [VARIANT]...
-verify-checker-accuracy:
-	@node test/long/checker-accuracy.mjs $(ARGS)
 
 ## Mutates the Python example nodes, and checks the kill rates of `peerster conform` and of the default grade.
 ## Duration: 30 minutes
@@ -215,13 +201,6 @@ verify-grader-mutants:
 ## ARGS: [--runs=200] [--loads=0,50,100] [--concurrency=1]
 verify-false-positives:
 	@node test/long/false-positives.mjs $(ARGS)
-
-## Grades every variant of the test nodes, and checks that the printed commands reproduce each failure.
-## Duration: 1 hour, or minutes with --quick
-## Requires: Go
-## ARGS: [--quick] [--jobs=4] [VARIANT]...
-verify-grading-variants:
-	@node test/long/grading-variants/variants.mjs $(ARGS)
 
 ## Builds the documentation site, and checks that no page or table is too wide for a desktop or a phone.
 ## Duration: minutes

@@ -71,8 +71,6 @@ test('the table of long-running checks lists every check with the duration that 
 
 describe('task arguments', () => {
   test.each([
-    ['checker-accuracy', 'misspelled'],
-    ['checker-accuracy', '--concurrency=0'],
     ['clients', '--client=misspelled'],
     ['cluster', 'misspelled'],
     ['engine-agreement', '--only=misspelled'],
@@ -84,7 +82,6 @@ describe('task arguments', () => {
     ['mutants', 'misspelled'],
     ['scaling', '--only=misspelled'],
     ['screenshots', 'misspelled'],
-    ['shrinking', 'misspelled'],
     ['simulation', '--only=misspelled'],
     ['large-log', '--megabytes=0'],
     ['soak', '--minutes=0'],

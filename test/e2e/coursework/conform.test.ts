@@ -132,12 +132,20 @@ describe.concurrent('conformance checks of the Go node on sockets', requires('go
     return checkNode(`${directory}/Peerster ${times} ${flag}`, `${directory}/client`, options);
   }
 
-  // `make verify CHECK=checker-accuracy` also checks the other correct variants of the Go node.
   test('the checker reports no violations for a correct node', async ({ expect }) => {
     const results = await checkGoNode('-mutant=');
     expect(listFailures(results)).toEqual([]);
     expect(countPassed(results)).toBeGreaterThan(70);
   });
+
+  // conform-stdio.test.ts checks the other correct variants of the Go node in virtual time.
+  test.for(['goroutines', 'channel', 'client-port-last', 'dumps-invalid'])(
+    'the checker reports no violations for the correct variant %s',
+    { tags: ['extended'] },
+    async (variant, { expect }) => {
+      expect(listFailures(await checkGoNode(`-variant=${variant}`))).toEqual([]);
+    },
+  );
 
   // A single attempt on sockets can fail by chance, for example if the node stalls for an acknowledgment timeout.
   // conform-stdio.test.ts checks in virtual time that this variant needs no retry.

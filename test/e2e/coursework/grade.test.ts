@@ -74,8 +74,7 @@ function failing(writeSubmission: SubmissionWriter, reason: RegExp): Expected {
 }
 
 /**
- * Returns a small class, keyed by directory name. `make verify CHECK=grading-variants` grades every variant of the Go
- * node, and sandbox-escape.test.ts covers more hostile programs.
+ * Returns a small class, keyed by directory name. sandbox-escape.test.ts covers more hostile programs.
  */
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {

@@ -9,9 +9,9 @@ import { Random } from '../../../src/core/protocol/random.js';
 import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/network-file/write/network-file.js';
 import { ROOT } from '../../architecture/sources.js';
-import { randomNetwork } from '../../long/mutants/shrink/random-network.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 import { problemsOf, read, SMALL } from './files.js';
+import { randomNetwork } from './random-network.js';
 
 const directory = join(ROOT, 'examples/networks');
 

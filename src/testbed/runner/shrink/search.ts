@@ -315,7 +315,7 @@ function assertionAt(assertion: Assertion, toTime: (ms: number) => number): Asse
 }
 
 /** Returns the distinct times of timeline entries, fault ends and workload starts, in ascending order. */
-export function listEventTimes({ timeline, workload }: Scenario): readonly number[] {
+function listEventTimes({ timeline, workload }: Scenario): readonly number[] {
   const steps = timeline.flatMap(({ at, action }) => [at, at + (action.do === 'fault' ? (action.duration ?? 0) : 0)]);
   return [...new Set([...steps, ...workload.map(({ start }) => start)])].toSorted((a, b) => a - b);
 }

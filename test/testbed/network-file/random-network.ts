@@ -1,13 +1,13 @@
-// Generates large random scenarios as starting points for the evaluation of shrinking.
+// Generates large random scenarios for the tests that write network files.
 
-import { Random } from '../../../../src/core/protocol/random.js';
-import { withoutTimelineConflicts } from '../../../../src/testbed/runner/shrink/search.js';
-import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
-import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
-import { EMPTY_SCENARIO, type Scenario } from '../../../../src/testbed/scenario/scenario.js';
-import type { TimelineAction, TimelineEntry } from '../../../../src/testbed/scenario/timeline/timeline-entry.js';
-import { toTopology } from '../../../../src/testbed/scenario/topology/links.js';
-import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
+import { Random } from '../../../src/core/protocol/random.js';
+import { withoutTimelineConflicts } from '../../../src/testbed/runner/shrink/search.js';
+import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
+import type { LinkSelector } from '../../../src/testbed/scenario/faults/link-selector.js';
+import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
+import type { TimelineAction, TimelineEntry } from '../../../src/testbed/scenario/timeline/timeline-entry.js';
+import { toTopology } from '../../../src/testbed/scenario/topology/links.js';
+import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
 const TOPOLOGIES = ['ring', 'regular:3', 'regular:4', 'small-world:4', 'grid', 'tree', 'preferential:2', 'erdos'];
 /** Minimum number of timeline entries in a scenario. */
