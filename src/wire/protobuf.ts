@@ -224,8 +224,8 @@ export function endLengthDelimitedField(target: Uint8Array, body: number, end: n
 }
 
 /**
- * The platform's UTF-8 decoder. On Node.js 20, a call to TextDecoder costs about 70 ns and a call to
- * TextEncoder.encodeInto about 50 ns, while a loop costs 2 ns per character. Short ASCII strings therefore use a loop.
+ * The platform's UTF-8 decoder. Each call to TextDecoder or TextEncoder has a fixed cost, so short ASCII strings are
+ * converted in a loop instead.
  */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();

@@ -6,8 +6,7 @@
 // They close their loopback ports before the real node opens its own. Only the first start is slower, because a node that
 // has a cache or cannot write one skips the warm-up.
 //
-// With the warm-up, two new nodes need 19 ms of CPU time for their first message instead of 30 ms (Node.js 20, medians of
-// 11 interleaved starts). The `new-cluster` benchmark includes this cost in its time to the first delivery.
+// The `new-cluster` benchmark measures the effect as part of its time to the first delivery.
 
 import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
