@@ -9,8 +9,8 @@ const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^
   ([, method, json]) => [method, json ?? '{}'] as const,
 );
 
-test('docs/guides/control-networks.md contains more than 20 example API calls', () => {
-  expect(CALLS.length).toBeGreaterThan(20);
+test('docs/guides/control-networks.md contains example API calls', () => {
+  expect(CALLS.map(([method]) => method)).toEqual(['RunTimeline', 'Advance', 'Explain', 'GetVersionVector']);
 });
 
 test.each(CALLS)('the %s example in docs/guides/control-networks.md has a valid request: %s', (method, json) => {
