@@ -7,11 +7,11 @@ import pytest
 
 ROOT = Path(__file__).parents[3]
 PAGE = (ROOT / "docs/getting-started/test-a-service.md").read_text(encoding="utf-8")
-BLOCKS = re.findall(r"^```(?:python|go)\n(.*?)^```", PAGE, re.M | re.S)
+BLOCKS = re.findall(r"^```python\n(.*?)^```", PAGE, re.M | re.S)
 
 
 def test_the_page_shows_the_files_of_the_example() -> None:
-    names = "guestbook.py", "test_guestbook.py", "go/main.go", "go/main_test.go"
+    names = "guestbook.py", "test_guestbook.py"
     assert [(ROOT / "examples/guestbook" / name).read_text(encoding="utf-8") for name in names] == BLOCKS
 
 

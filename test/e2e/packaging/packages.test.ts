@@ -289,9 +289,8 @@ test('the Go tests and programs in the documentation run successfully', {
     `${module}\nrequire ${library} v0.0.0\nreplace ${library} => ${ROOT}clients/go/gossipnode\n`,
   );
   writeFileSync(join(outside, 'go.sum'), readFileSync(`${ROOT}examples/grader/go.sum`));
-  // test/clients/live/readme.test.ts runs the example in README.md, and `make test-go-guestbook` runs the service.
-  const testedElsewhere = ['README.md', 'docs/getting-started/test-a-service.md'];
-  for (const { name, page, text } of codeBlocksIn('go').filter((block) => !testedElsewhere.includes(block.page))) {
+  // test/clients/live/readme.test.ts runs the example in README.md.
+  for (const { name, page, text } of codeBlocksIn('go').filter((block) => block.page !== 'README.md')) {
     const directory = join(outside, page); // Use one package per page, because linking each package takes seconds.
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, `${name}_test.go`), text);
