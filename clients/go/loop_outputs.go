@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"unicode/utf8"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -90,43 +89,49 @@ type sendKind struct {
 	isBinary    bool
 }
 
-// sendBestEffort turns a send into an output if the node has accepted the same kind of send before. Any other send is
-// an ordinary call, so that the handler receives its error.
-func (t *tunnel) sendBestEffort(app *Application, request *pb.SendMessageRequest, response *pb.SendMessageResponse) error {
-	h, l := t.handler, app.loop
-	kind := sendKind{request.Destination, request.GetData() != nil}
+// sendMessage turns a handler's best-effort send into an output if the node has accepted the same kind of send before.
+// Any other send is an ordinary call, so that the caller receives its error.
+func (n *Node) sendMessage(ctx context.Context, request *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
+	var h *invocation
+	if isPlainBestEffort(request) {
+		h = findInvocation(ctx)
+	}
+	if h == nil || h.app == nil || h.app.node != n || h.loop.startTime.IsZero() {
+		return n.RPC.SendMessage(ctx, request)
+	}
+	l, kind := h.loop, sendKind{request.Destination, request.GetData() != nil}
 	send := &npb.BestEffortSend{Destination: request.Destination, Payload: &npb.BestEffortSend_Text{Text: request.GetText()}}
 	if kind.isBinary {
-		send.Payload = &npb.BestEffortSend_Data{Data: append([]byte(nil), request.GetData()...)}
+		send.Payload = &npb.BestEffortSend_Data{Data: request.GetData()}
 	}
 	h.callMutex.Lock() // Waits for the calls of the handler's other goroutines, which may have suspended the task.
 	l.mutex.Lock()
-	accepted := app.acceptedSends[kind]
-	isQueued := accepted != nil && len(l.fullRequests) == 0 && t.ctx.Err() == nil && !isDone(h.killed) && !isDone(h.done)
+	accepted := h.app.acceptedSends[kind]
+	isQueued := accepted != nil && len(l.fullRequests) == 0 && ctx.Err() == nil && !isDone(h.killed) && !isDone(h.done)
 	if isQueued {
 		l.addOutput(&npb.HandlerOutput{TaskId: h.taskID, Output: &npb.HandlerOutput_Send{Send: send}})
 	}
 	l.mutex.Unlock()
 	h.callMutex.Unlock()
 	if isQueued {
-		proto.Merge(response, accepted)
-		return nil
+		return proto.CloneOf(accepted), nil
 	}
-	if err := t.call(request, response); err != nil {
-		return err
+	response, err := n.RPC.SendMessage(ctx, request)
+	if err != nil {
+		return nil, err
 	}
 	response.ResumeToken = "" // The log position would be outdated for later sends.
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	app.acceptedSends[kind] = proto.CloneOf(response)
-	return nil
+	h.app.acceptedSends[kind] = proto.CloneOf(response)
+	return response, nil
 }
 
 // isPlainBestEffort reports whether a best-effort send has a valid payload and no option that an output cannot express.
 func isPlainBestEffort(request *pb.SendMessageRequest) bool {
 	size := len(request.GetText()) + len(request.GetData())
 	hasOptions := request.Topic != "" || request.RequestId != "" || request.MinReplicas > 0 || request.Timeout.AsDuration() < 0
-	return request.BestEffort && !hasOptions && size > 0 && size <= maxPayloadBytes && utf8.ValidString(request.GetText())
+	return request.BestEffort && !hasOptions && size > 0 && size <= maxPayloadBytes
 }
 
 // traceHandler formats a record as its message, followed by its attributes in the format of [slog.TextHandler].

@@ -134,7 +134,7 @@ func (n *Node) Send(ctx context.Context, payload string, options ...SendOption) 
 	} else {
 		request.Payload = &pb.SendMessageRequest_Text{Text: payload}
 	}
-	sent, err := n.RPC.SendMessage(ctx, request)
+	sent, err := n.sendMessage(ctx, request)
 	return sent, wrap(err)
 }
 

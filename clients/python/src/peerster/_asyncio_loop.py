@@ -441,6 +441,9 @@ class _Loop(asyncio.BaseEventLoop):
     def call(self, *request: Any) -> Any:
         return self._suspend(lambda: self._handler.call(*request))
 
+    def send_best_effort(self, node: object, destination: str, payload: str | bytes, call: Callable[[], Any]) -> Any:
+        return call() if self._is_dead else self._handler.send_best_effort(node, destination, payload, call)
+
     def tunnel(self, *request: Any) -> Any:
         if call := self._suspend(lambda: self._handler.tunnel(*request)):
             call._perform = partial(self._suspend, call._perform)

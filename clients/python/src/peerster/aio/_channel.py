@@ -27,6 +27,7 @@ from peerster.aio._grpc import (
 from peerster.aio._interrupts import Wakeup, defer_interrupts
 from peerster.aio._reader import StreamReader
 from peerster.errors import PeersterError, describe_timeout, timed_out, to_rpc_error, translate_errors
+from peerster.models import SentMessage
 from peerster.v1alpha.network_pb2 import CallResult, NetworkState
 
 if TYPE_CHECKING:
@@ -43,10 +44,15 @@ _STATE_TRAILER_KEY = "peerster-network-state-bin"
 
 
 class Handler(Protocol):
-    """A running handler of an event loop. Its methods return None if the call does not address the loop's network."""
+    """A running handler of an event loop. ``call`` and ``tunnel`` return None for calls outside the loop's network."""
 
     async def call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
         """Makes a unary call, and returns its response."""
+
+    async def send_best_effort(
+        self, node: object, destination: str, payload: str | bytes, call: Callable[[], Result[SentMessage]]
+    ) -> SentMessage:
+        """Turns a best-effort send without other options into an output if it cannot fail. Otherwise, uses ``call``."""
 
     def tunnel(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> TunneledCall | None:
         """Prepares a call over the loop's stream."""

@@ -15,7 +15,7 @@ import time
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from logging import LogRecord
 from random import Random
@@ -50,7 +50,7 @@ from peerster.sync.network import Network
 from peerster.sync.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, to_rpc_error, translate_errors
 from peerster.history import History, Model, register
-from peerster.models import MemberChange, MemberSnapshot, Message
+from peerster.models import MemberChange, MemberSnapshot, Message, SentMessage
 from peerster.v1 import node_pb2
 from peerster.v1alpha import network_pb2 as pb
 
@@ -106,7 +106,7 @@ class Application:
         self._held = HeldEvents()
         self._released: deque[Callable[[], object]] = deque()  # The calls of handlers that wait for a timer each.
         # The responses to earlier best-effort sends, by destination and kind of payload.
-        self._accepted_sends: dict[tuple[str, str | None], node_pb2.SendMessageResponse] = {}
+        self._accepted_sends: dict[tuple[str, str], SentMessage] = {}
         # Releases the instance's resources, and returns an exception that the instance has not reported yet.
         self._on_stop: Callable[[], BaseException | None] | None = None
         self._environment: Environment | None = None  # Set by asyncio_application in virtual time.
@@ -191,29 +191,30 @@ class _Invocation:
         if self.fiber.is_current():
             self._loop._add_output(pb.HandlerOutput(task_id=self.task_id, log=to_log_line(record)))
 
-    def call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
-        """Makes a unary call, or turns a best-effort send into an output if the send cannot fail.
-
-        Only the node can tell whether it accepts a destination and a kind of payload, so the first such send is a call.
-        """
+    def send_best_effort(
+        self, node: object, destination: str, payload: str | bytes, call: Callable[[], Result[SentMessage]]
+    ) -> SentMessage:
+        """Only the node can tell whether it accepts a destination and a kind of payload, so the first send is a call."""
         loop, app = self._loop, self._loop._apps.get(self.task_id)
-        is_own_send = app is not None and stub is app.node.rpc.SendMessage and metadata is app.node._metadata
-        if app is None or not is_own_send or loop._virtual_start is None or not _is_plain_best_effort(request):
-            return self._call(stub, request, metadata, timeout)
-        kind = request.WhichOneof("payload")
-        response = app._accepted_sends.get((request.destination, kind))
-        if response is None or self._call_count or loop._full_requests or not self.fiber.is_current():
-            if response := self._call(stub, request, metadata, timeout):
-                response.ClearField("resume_token")  # The log position would be outdated for later sends.
-                app._accepted_sends[request.destination, kind] = response
-            return response
-        output = pb.HandlerOutput(task_id=self.task_id)
-        output.send.destination = request.destination
-        setattr(output.send, kind, getattr(request, kind))
-        loop._add_output(output)
-        return response
+        size = len(payload.encode() if isinstance(payload, str) else payload)
+        if app is None or node is not app.node or loop._virtual_start is None or not 0 < size <= _MAX_PAYLOAD_BYTES:
+            return resolve(call())
+        field = "text" if isinstance(payload, str) else "data"
+        sent = app._accepted_sends.get((destination, field))
+        if sent is None or self._call_count or loop._full_requests or not self.fiber.is_current():
+            sent = replace(
+                resolve(call()), resume_token=""
+            )  # The log position would be outdated for later sends.
+            app._accepted_sends[destination, field] = sent
+        else:
+            output = pb.HandlerOutput(task_id=self.task_id)
+            send = output.send
+            send.destination = destination
+            setattr(send, field, payload)
+            loop._add_output(output)
+        return sent
 
-    def _call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
+    def call(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> Any:
         tunneled = self.tunnel(stub, request, metadata, timeout)
         return tunneled.next(None) if tunneled else None
 
@@ -814,7 +815,7 @@ class EventLoop:
     ) -> pb.RunEventLoopResponse:
         response = source.exchange(request)
         if response.HasField("batch"):
-            self._batch, self._is_batch_stale = deque(response.batch.events), False
+            self._batch, self._is_batch_stale = deque(response.batch.events[:]), False
             self._node_change_count = response.state.node_change_count
         self._observe(response.state)
         if response.HasField("livelock"):
@@ -852,15 +853,10 @@ def _tunneled_methods(network: Network) -> dict[object, Any]:
     }
 
 
-def _is_plain_best_effort(request: node_pb2.SendMessageRequest) -> bool:
-    """Returns whether a best-effort send has a valid payload and no option that ``BestEffortSend`` cannot express."""
-    if not request.best_effort or request.topic or request.request_id or request.min_replicas:
-        return False
-    return 0 < len(request.data or request.text.encode()) <= _MAX_PAYLOAD_BYTES and request.timeout.ToNanoseconds() >= 0
-
-
 def _is_met(result: object) -> bool:
     """Returns the truth value of a condition's result. Raises TypeError if the result has yet to be evaluated."""
+    if result is None or isinstance(result, bool):
+        return bool(result)
     is_lazy = any(hasattr(type(result), name) for name in ("__next__", "__next__", "__await__"))
     lacks_all = isinstance(result, list) and {type(each) for each in result} == {bool} and not all(result)
     if inspect.isroutine(result) or is_lazy or lacks_all:
