@@ -12,3 +12,6 @@ func (n *Node) ReportRestart() { n.watches().reportRestart() }
 
 // KillProcess kills the process that serves the node's API, as if that process had crashed.
 func KillProcess(node *Node) { node.monitor().process.Load().Kill() }
+
+// HasSocket reports whether the loop's messages travel over a local socket.
+func (l *EventLoop) HasSocket() bool { return l.source.(*networkSource).socket != nil }

@@ -26,6 +26,11 @@ import (
 
 func TestEventLoopScenarios(t *testing.T) {
 	t.Parallel()
+	t.Run("socket", func(t *testing.T) { runScenarios(t, false) })
+	t.Run("stream", func(t *testing.T) { runScenarios(t, true) })
+}
+
+func runScenarios(t *testing.T, isRemote bool) {
 	var scenarios []struct {
 		Name, Error string
 		Network     struct {
@@ -52,6 +57,9 @@ func TestEventLoopScenarios(t *testing.T) {
 			ctx, network := testContext(t), createNetwork(t, options...)
 			if scenario.Network.Cluster {
 				check(t, network.AwaitConverged(ctx))
+			}
+			if isRemote {
+				network.RPC = remoteServer{network.RPC}
 			}
 			loop := newLoop(t, network)
 			in := &interpreter{network: network, loop: loop, start: loop.Time(), timers: map[string]*peerster.Timer{}}

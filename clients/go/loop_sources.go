@@ -5,7 +5,9 @@ package peerster
 import (
 	"cmp"
 	"context"
+	crypto "crypto/rand"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -30,30 +32,67 @@ type eventSource interface {
 	close()
 }
 
-// networkSource is the stream to a network server, which orders all events.
+// networkSource is the stream to a network server, which orders all events, and the local socket that the server may offer.
 type networkSource struct {
 	network   *Network
 	stream    npb.NetworkService_RunEventLoopClient
 	cancel    context.CancelFunc
 	sendMutex sync.Mutex
+	socket    *loopSocket  // nil if all messages travel over the stream
+	awaitEnd  func() error // with a socket, returns the error with which the stream ends
 }
 
 func (s *networkSource) node(name string) *Node { return s.network.Node(name) }
 
-func (s *networkSource) exchange(ctx context.Context, request *loopRequest) (_ *loopResponse, err error) {
+func (s *networkSource) exchange(ctx context.Context, request *loopRequest) (*loopResponse, error) {
 	if s.stream == nil {
-		var streamCtx context.Context
-		streamCtx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
-		defer context.AfterFunc(ctx, s.cancel)()
-		if s.stream, err = s.network.RPC.RunEventLoop(streamCtx); err != nil {
-			return nil, err
-		}
+		return s.open(ctx, request)
 	}
-	s.send(request)
+	if s.socket == nil {
+		s.send(request)
+	}
 	if request.GetNext().GetWait() {
 		defer context.AfterFunc(ctx, func() { s.send(&loopRequest{Action: &npb.RunEventLoopRequest_Interrupt{Interrupt: true}}) })()
 	}
-	return s.receive()
+	if s.socket == nil {
+		return s.receive()
+	}
+	response, err := s.socket.exchange(request)
+	if err == nil {
+		return response, nil
+	}
+	_ = s.socket.Close() // The server then ends the stream, if it has not done so already.
+	if end := s.awaitEnd(); end != io.EOF {
+		err = end
+	}
+	return nil, err
+}
+
+// open starts the stream, and switches to the server's socket if possible.
+func (s *networkSource) open(ctx context.Context, request *loopRequest) (_ *loopResponse, err error) {
+	var streamCtx context.Context
+	streamCtx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, s.cancel)()
+	if s.stream, err = s.network.RPC.RunEventLoop(streamCtx); err != nil {
+		return nil, err
+	}
+	key := make([]byte, socketKeyBytes)
+	crypto.Read(key)
+	request.GetOpen().SocketKey = key
+	s.send(request)
+	response, err := s.receive()
+	if address := response.GetOpened().GetSocketAddress(); address != "" {
+		s.socket = dialLoopSocket(ctx, address, key)
+	}
+	if s.socket != nil {
+		s.awaitEnd = sync.OnceValue(func() error {
+			defer s.socket.Close() // Only the stream has keepalives that detect a hung server.
+			_, err := s.receive()
+			return err
+		})
+		go s.awaitEnd()
+	}
+	return response, err
 }
 
 // receive returns the next reply. It skips heartbeats and unknown kinds of response, which have no state. The outcome
@@ -76,7 +115,12 @@ func (s *networkSource) close() {
 	s.sendMutex.Lock()
 	defer s.sendMutex.Unlock()
 	_ = s.stream.CloseSend()
-	_, _ = s.receive() // The server has canceled the handlers' calls when it ends the stream.
+	// The server has canceled the handlers' calls when it ends the stream.
+	if s.socket != nil {
+		_ = s.awaitEnd()
+	} else {
+		_, _ = s.receive()
+	}
 	s.cancel()
 }
 

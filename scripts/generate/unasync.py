@@ -28,7 +28,7 @@ def without_async(source: str) -> str:
 
 def main(package: Path) -> None:
     for path in sorted((package / "aio").glob("*.py")):
-        if path.name not in ("__init__.py", "_fiber.py", "_grpc.py", "_interrupts.py"):
+        if path.name not in ("__init__.py", "_fiber.py", "_grpc.py", "_interrupts.py", "_socket.py"):
             (package / "sync" / path.name).write_text(without_async(path.read_text(encoding="utf-8")), encoding="utf-8")
 
 

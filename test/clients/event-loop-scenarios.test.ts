@@ -108,8 +108,26 @@ class Interpreter {
   }
 }
 
+async function openOnServer(options: NetworkOptions): Promise<Network> {
+  return Network.open((await startTestServer()).address, '', options);
+}
+
+/** Returns a network whose server offers a socket that does not exist, like a server on another machine. */
+async function openOnRemoteServer(options: NetworkOptions): Promise<Network> {
+  const network = await openOnServer(options);
+  const runEventLoop = network.rpc.runEventLoop.bind(network.rpc);
+  network.rpc.runEventLoop = async function* (requests) {
+    for await (const response of runEventLoop(requests)) {
+      if (response.outcome?.$case === 'opened') response.outcome.value.socketAddress += '-missing';
+      yield response;
+    }
+  };
+  return network;
+}
+
 describe.each([
-  ['over gRPC', async (options: NetworkOptions) => Network.open((await startTestServer()).address, '', options)],
+  ['over the local socket', openOnServer],
+  ['over gRPC', openOnRemoteServer],
   ['in process', (options: NetworkOptions) => Network.create(connectInProcess(), toCreateRequest(options))],
 ])('EventLoop %s', (_, open) => {
   test.each(SCENARIOS)(

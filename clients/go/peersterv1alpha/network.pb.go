@@ -6681,7 +6681,15 @@ type OpenLoop struct {
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
 	// Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
 	// is drawn from the seed, and stays the same when the node restarts.
-	ClockSkew     *durationpb.Duration `protobuf:"bytes,2,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
+	ClockSkew *durationpb.Duration `protobuf:"bytes,2,opt,name=clock_skew,json=clockSkew,proto3" json:"clock_skew,omitempty"`
+	// Optional. A secret of 32 random bytes, which asks the server for a Unix domain socket. A round trip is much faster
+	// on that socket than on the stream.
+	//
+	// The client connects to `LoopOpened.socket_address` and sends the first 16 bytes in one write. The server replies
+	// with the other 16 bytes. If any of this fails, the client continues on the stream. Otherwise, all further requests
+	// except `interrupt`, and all responses except `heartbeat`, travel over the socket. Each message follows its length,
+	// which has four bytes in big-endian order. The loop still ends with the stream, whose status reports the reason.
+	SocketKey     []byte `protobuf:"bytes,3,opt,name=socket_key,json=socketKey,proto3" json:"socket_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6726,6 +6734,13 @@ func (x *OpenLoop) GetNetwork() string {
 func (x *OpenLoop) GetClockSkew() *durationpb.Duration {
 	if x != nil {
 		return x.ClockSkew
+	}
+	return nil
+}
+
+func (x *OpenLoop) GetSocketKey() []byte {
+	if x != nil {
+		return x.SocketKey
 	}
 	return nil
 }
@@ -7581,8 +7596,11 @@ type LoopOpened struct {
 	Seed uint64 `protobuf:"varint,1,opt,name=seed,proto3" json:"seed,omitempty"`
 	// The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock.
 	VirtualStartTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=virtual_start_time,json=virtualStartTime,proto3" json:"virtual_start_time,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The address of the socket that `OpenLoop.socket_key` has asked for, or empty if the server offers none. An address
+	// that begins with a null character is in Linux's abstract namespace.
+	SocketAddress string `protobuf:"bytes,3,opt,name=socket_address,json=socketAddress,proto3" json:"socket_address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoopOpened) Reset() {
@@ -7627,6 +7645,13 @@ func (x *LoopOpened) GetVirtualStartTime() *timestamppb.Timestamp {
 		return x.VirtualStartTime
 	}
 	return nil
+}
+
+func (x *LoopOpened) GetSocketAddress() string {
+	if x != nil {
+		return x.SocketAddress
+	}
+	return ""
 }
 
 // The result of a HandlerCall.
@@ -12562,11 +12587,13 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x04next\x18\x06 \x01(\v2\x1c.peerster.v1alpha.NextEventsH\x00R\x04next\x123\n" +
 	"\x04call\x18\a \x01(\v2\x1d.peerster.v1alpha.HandlerCallH\x00R\x04call\x12\x1e\n" +
 	"\tinterrupt\x18\b \x01(\bH\x00R\tinterruptB\b\n" +
-	"\x06action\"^\n" +
+	"\x06action\"}\n" +
 	"\bOpenLoop\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x128\n" +
 	"\n" +
-	"clock_skew\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tclockSkew\"i\n" +
+	"clock_skew\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\tclockSkew\x12\x1d\n" +
+	"\n" +
+	"socket_key\x18\x03 \x01(\fR\tsocketKey\"i\n" +
 	"\x11StartApplications\x12\x1d\n" +
 	"\n" +
 	"factory_id\x18\x01 \x01(\rR\tfactoryId\x125\n" +
@@ -12622,11 +12649,12 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"network_id\x18\x01 \x01(\tR\tnetworkId\x12-\n" +
 	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12*\n" +
-	"\x11node_change_count\x18\x03 \x01(\rR\x0fnodeChangeCount\"j\n" +
+	"\x11node_change_count\x18\x03 \x01(\rR\x0fnodeChangeCount\"\x91\x01\n" +
 	"\n" +
 	"LoopOpened\x12\x12\n" +
 	"\x04seed\x18\x01 \x01(\x04R\x04seed\x12H\n" +
-	"\x12virtual_start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x10virtualStartTime\"\x93\x01\n" +
+	"\x12virtual_start_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x10virtualStartTime\x12%\n" +
+	"\x0esocket_address\x18\x03 \x01(\tR\rsocketAddress\"\x93\x01\n" +
 	"\n" +
 	"CallResult\x12\x1c\n" +
 	"\tresponses\x18\x01 \x03(\fR\tresponses\x121\n" +

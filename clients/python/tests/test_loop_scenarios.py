@@ -14,6 +14,8 @@ import pytest
 
 from peerster import EventLoop, PeersterError, aio, faults
 from peerster._requests import duration
+from peerster.aio._socket import LocalSocket as AsyncSocket
+from peerster.sync._socket import LocalSocket as SyncSocket
 from peerster.testing import StartNetwork
 from peerster.v1alpha.network_pb2 import AdvanceRequest
 
@@ -144,6 +146,15 @@ class Interpreter:
                 raise RuntimeError("deliberate failure")
 
 
+@pytest.fixture(params=["socket", pytest.param("stream", marks=pytest.mark.slow)])
+def transport(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """For the stream, the server's socket does not exist, as if the server ran on another machine."""
+    if request.param == "stream":
+        for kind in (SyncSocket, AsyncSocket):
+            monkeypatch.setattr(kind, "connect", lambda self, address, real=kind.connect: real(self, f"{address}-x"))
+
+
+@pytest.mark.usefixtures("transport")
 @pytest.mark.parametrize("client", ["sync", "asyncio"])
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=[scenario["name"] for scenario in SCENARIOS])
 def test_scenario(create_network: StartNetwork, scenario: dict[str, Any], client: str) -> None:

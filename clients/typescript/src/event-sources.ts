@@ -1,13 +1,16 @@
 // The two sources of events for `EventLoop`. Both respond to the requests of NetworkService.RunEventLoop.
 
+import { randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
+import { connect, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { Status } from 'nice-grpc-common';
 import type { WatchMembersResponse, WatchRumorsResponse } from '../../../src/gen/peerster/v1/node.js';
-import type * as api from '../../../src/gen/peerster/v1alpha/network.js';
+import * as api from '../../../src/gen/peerster/v1alpha/network.js';
 import { createNotices } from './deduplicator.js';
 import { fromDuration, fromTimestamp, toDuration } from './durations.js';
 import { asTransientError, CLIENT_CLOSED, invalidStateError, PeersterError } from './errors.js';
+import { SOCKET_KEY_BYTES, splitFrames, toFrame } from './loop-frames.js';
 import type { Node } from './node.js';
 import type { CallOptions } from './options.js';
 import { MAX_TIMER_MS } from './timeouts.js';
@@ -28,18 +31,35 @@ export function isStartOrStop(event: api.LoopEvent | undefined): boolean {
   return event?.payload?.$case === 'started' || event?.payload?.$case === 'stopped';
 }
 
-/** The stream to a network server, which orders all events. */
+/** The stream to a network server, which orders all events, and the local socket that the server may offer. */
 export class NetworkSource {
   private readonly requests = new Readable({ objectMode: true, read: () => {} });
   private readonly responses: AsyncIterator<api.RunEventLoopResponse, undefined>;
+  /** `end` settles when the stream ends. The stream reports why a loop has ended, so errors of the socket are ignored. */
+  private local: { readonly socket: Socket; readonly end: Promise<unknown> } | undefined;
+  /** The requests on the socket that await their responses, oldest first. */
+  private readonly pending: PromiseWithResolvers<api.RunEventLoopResponse>[] = [];
 
   constructor(rpc: api.NetworkServiceClient) {
     this.responses = rpc.runEventLoop(this.requests)[Symbol.asyncIterator]();
   }
 
   async exchange(request: api.RunEventLoopRequest): Promise<api.RunEventLoopResponse> {
+    if (this.local?.socket.writable) {
+      const response = Promise.withResolvers<api.RunEventLoopResponse>();
+      this.pending.push(response);
+      this.local.socket.write(toFrame(api.RunEventLoopRequest.encode(request).finish()));
+      return response.promise;
+    }
+    if (this.local !== undefined) return this.local.end.then(() => Promise.reject(loopClosedError()));
+    const open = request.action?.$case === 'open' ? request.action.value : undefined;
+    if (open !== undefined) open.socketKey = randomBytes(SOCKET_KEY_BYTES);
     this.requests.push(request);
-    return (await this.read()) ?? Promise.reject(loopClosedError());
+    const response = await this.read();
+    if (response === undefined) throw loopClosedError();
+    const address = response.outcome?.$case === 'opened' ? response.outcome.value.socketAddress : '';
+    if (open !== undefined && address !== '') await this.connect(address, open.socketKey);
+    return response;
   }
 
   interrupt(): void {
@@ -48,7 +68,25 @@ export class NetworkSource {
 
   async close(): Promise<void> {
     this.requests.push(null);
-    await this.read().catch(() => {}); // The network may be gone, and the loop with it.
+    await (this.local?.end ?? this.read()).catch(() => {}); // The network may be gone, and the loop with it.
+  }
+
+  /** Switches to the server's socket. Has no effect if that fails, for example because the server is on another machine. */
+  private async connect(address: string, key: Uint8Array): Promise<void> {
+    const socket = connect({ path: address }).on('error', () => {});
+    socket.write(key.subarray(0, SOCKET_KEY_BYTES / 2));
+    const proof = await new Promise((resolve) => socket.once('data', resolve).once('close', resolve));
+    if (!Buffer.isBuffer(proof) || !proof.equals(key.subarray(SOCKET_KEY_BYTES / 2))) return void socket.destroy();
+    socket.on(
+      'data',
+      splitFrames((bytes) => this.pending.shift()?.resolve(api.RunEventLoopResponse.decode(bytes))),
+    );
+    const abort = (error: unknown): void => {
+      socket.destroy();
+      for (const { reject } of this.pending.splice(0)) reject(error);
+    };
+    this.local = { socket, end: this.read() };
+    this.local.end.then(() => abort(loopClosedError()), abort);
   }
 
   /**

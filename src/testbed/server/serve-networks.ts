@@ -14,6 +14,7 @@ import type { LimitMonitor } from '../../node/limit-monitor.js';
 import type { ProgramPolicy } from '../launchers/api/program-messages.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
+import { offerLoopSocket } from './event-loop/loop-socket.js';
 import { HostedNetwork } from './hosted-network.js';
 import { MemoryBudget } from './memory/memory-budget.js';
 import { openProcessHeap } from './memory/process-heap.js';
@@ -91,7 +92,10 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
     await networks.close();
     await metrics?.close();
   };
-  const methods = [...createNetworkApi(networks, shutdown.signal), ...createReflectionMethods(NETWORK_SERVER_SERVICES)];
+  const methods = [
+    ...createNetworkApi(networks, shutdown.signal, offerLoopSocket),
+    ...createReflectionMethods(NETWORK_SERVER_SERVICES),
+  ];
   const listening = { labels: NETWORK_PORT_LABELS, ...options, shutdown, calls: metrics?.calls };
   const open = async (): Promise<ListeningServer> => {
     if (network !== undefined)

@@ -2210,7 +2210,19 @@ export interface OpenLoop {
    * Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
    * is drawn from the seed, and stays the same when the node restarts.
    */
-  clockSkew: Duration | undefined;
+  clockSkew:
+    | Duration
+    | undefined;
+  /**
+   * Optional. A secret of 32 random bytes, which asks the server for a Unix domain socket. A round trip is much faster
+   * on that socket than on the stream.
+   *
+   * The client connects to `LoopOpened.socket_address` and sends the first 16 bytes in one write. The server replies
+   * with the other 16 bytes. If any of this fails, the client continues on the stream. Otherwise, all further requests
+   * except `interrupt`, and all responses except `heartbeat`, travel over the socket. Each message follows its length,
+   * which has four bytes in big-endian order. The loop still ends with the stream, whose status reports the reason.
+   */
+  socketKey: Uint8Array;
 }
 
 /** The nodes that run one application. Each node produces a `started` event whenever it comes up. */
@@ -2407,7 +2419,14 @@ export interface LoopOpened {
   /** The seed of the network. */
   seed: bigint;
   /** The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock. */
-  virtualStartTime: Timestamp | undefined;
+  virtualStartTime:
+    | Timestamp
+    | undefined;
+  /**
+   * The address of the socket that `OpenLoop.socket_key` has asked for, or empty if the server offers none. An address
+   * that begins with a null character is in Linux's abstract namespace.
+   */
+  socketAddress: string;
 }
 
 /** The result of a HandlerCall. */
@@ -12930,7 +12949,7 @@ export const RunEventLoopRequest: MessageFns<RunEventLoopRequest> = {
 };
 
 function createBaseOpenLoop(): OpenLoop {
-  return { network: "", clockSkew: undefined };
+  return { network: "", clockSkew: undefined, socketKey: new Uint8Array(0) };
 }
 
 export const OpenLoop: MessageFns<OpenLoop> = {
@@ -12940,6 +12959,9 @@ export const OpenLoop: MessageFns<OpenLoop> = {
     }
     if (message.clockSkew !== undefined) {
       Duration.encode(message.clockSkew, writer.uint32(18).fork()).join();
+    }
+    if (message.socketKey.length !== 0) {
+      writer.uint32(26).bytes(message.socketKey);
     }
     return writer;
   },
@@ -12973,6 +12995,14 @@ export const OpenLoop: MessageFns<OpenLoop> = {
             message.clockSkew = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.socketKey = reader.bytes();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12993,6 +13023,11 @@ export const OpenLoop: MessageFns<OpenLoop> = {
         : isSet(object.clock_skew)
         ? Duration.fromJSON(object.clock_skew)
         : undefined,
+      socketKey: isSet(object.socketKey)
+        ? bytesFromBase64(object.socketKey)
+        : isSet(object.socket_key)
+        ? bytesFromBase64(object.socket_key)
+        : new Uint8Array(0),
     };
   },
 
@@ -13003,6 +13038,9 @@ export const OpenLoop: MessageFns<OpenLoop> = {
     }
     if (message.clockSkew !== undefined) {
       obj.clockSkew = Duration.toJSON(message.clockSkew);
+    }
+    if (message.socketKey.length !== 0) {
+      obj.socketKey = base64FromBytes(message.socketKey);
     }
     return obj;
   },
@@ -13016,6 +13054,7 @@ export const OpenLoop: MessageFns<OpenLoop> = {
     message.clockSkew = (object.clockSkew !== undefined && object.clockSkew !== null)
       ? Duration.fromPartial(object.clockSkew)
       : undefined;
+    message.socketKey = object.socketKey ?? new Uint8Array(0);
     return message;
   },
 };
@@ -14293,7 +14332,7 @@ export const NetworkState: MessageFns<NetworkState> = {
 };
 
 function createBaseLoopOpened(): LoopOpened {
-  return { seed: 0n, virtualStartTime: undefined };
+  return { seed: 0n, virtualStartTime: undefined, socketAddress: "" };
 }
 
 export const LoopOpened: MessageFns<LoopOpened> = {
@@ -14306,6 +14345,9 @@ export const LoopOpened: MessageFns<LoopOpened> = {
     }
     if (message.virtualStartTime !== undefined) {
       Timestamp.encode(message.virtualStartTime, writer.uint32(18).fork()).join();
+    }
+    if (message.socketAddress !== "") {
+      writer.uint32(26).string(message.socketAddress);
     }
     return writer;
   },
@@ -14339,6 +14381,14 @@ export const LoopOpened: MessageFns<LoopOpened> = {
             message.virtualStartTime = Timestamp.decode(reader, reader.uint32());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.socketAddress = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -14359,6 +14409,11 @@ export const LoopOpened: MessageFns<LoopOpened> = {
         : isSet(object.virtual_start_time)
         ? fromJsonTimestamp(object.virtual_start_time)
         : undefined,
+      socketAddress: isSet(object.socketAddress)
+        ? globalThis.String(object.socketAddress)
+        : isSet(object.socket_address)
+        ? globalThis.String(object.socket_address)
+        : "",
     };
   },
 
@@ -14369,6 +14424,9 @@ export const LoopOpened: MessageFns<LoopOpened> = {
     }
     if (message.virtualStartTime !== undefined) {
       obj.virtualStartTime = Timestamp.toJSON(message.virtualStartTime);
+    }
+    if (message.socketAddress !== "") {
+      obj.socketAddress = message.socketAddress;
     }
     return obj;
   },
@@ -14382,6 +14440,7 @@ export const LoopOpened: MessageFns<LoopOpened> = {
     message.virtualStartTime = (object.virtualStartTime !== undefined && object.virtualStartTime !== null)
       ? Timestamp.fromPartial(object.virtualStartTime)
       : undefined;
+    message.socketAddress = object.socketAddress ?? "";
     return message;
   },
 };

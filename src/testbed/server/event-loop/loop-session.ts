@@ -65,9 +65,9 @@ export class LoopSession {
   }
 
   /** Returns the response to the `open` action. */
-  describe(): api.RunEventLoopResponse {
+  describe(socketAddress = ''): api.RunEventLoopResponse {
     const virtualStartTime = this.time.isVirtual ? toTimestamp(this.time.toWall(0)) : undefined;
-    const value = { seed: BigInt(this.hosted.engine.seed), virtualStartTime };
+    const value = { seed: BigInt(this.hosted.engine.seed), virtualStartTime, socketAddress };
     return this.respond({ outcome: { $case: 'opened', value } });
   }
 

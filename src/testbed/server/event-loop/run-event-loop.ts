@@ -13,16 +13,29 @@ const MAX_LOOPS_PER_NETWORK = 64;
 /** Maximum number of requests that a client may send before it has received the responses to earlier requests. */
 const MAX_QUEUED_REQUESTS = 16;
 
+/** The local socket of a loop. See loop-socket.ts. */
+interface LoopSocket {
+  readonly address: string;
+  /** Sends a response. If the client has not connected, returns false and accepts no later connection. */
+  respond(response: api.RunEventLoopResponse): boolean;
+  close(): void;
+}
+
+/** Opens a socket that passes its requests to the reader. Returns undefined if the system does not allow that. */
+export type OfferSocket = (key: Uint8Array, requests: RequestReader) => Promise<LoopSocket | undefined>;
+
 /**
  * Runs an event loop until the client ends the stream. Throws INVALID_REQUEST, UNKNOWN_NETWORK or CLOSED.
  *
  * @param methods The methods that handlers can call, by path.
+ * @param offerSocket Undefined if the clients are in this process.
  */
 export async function* runEventLoop(
   networks: NetworkRegistry,
   methods: ReadonlyMap<string, RpcMethod>,
   requests: AsyncIterable<api.RunEventLoopRequest>,
   call: CallContext,
+  offerSocket: OfferSocket | undefined,
 ): AsyncGenerator<api.RunEventLoopResponse> {
   let session: LoopSession | undefined;
   const reader = new RequestReader(requests, () => session?.interrupt());
@@ -35,12 +48,14 @@ export async function* runEventLoop(
   const signals = [call.signal, hosted.closing];
   for (const signal of signals) signal.addEventListener('abort', reader.end);
   hosted.eventLoopCount++;
+  let socket: LoopSocket | undefined;
   try {
-    yield opened.describe();
+    if (first.value.socketKey.length > 0) socket = await offerSocket?.(first.value.socketKey, reader);
+    yield opened.describe(socket?.address);
     for (let request = await reader.next(); request !== undefined; request = await reader.next()) {
       const response = await withinBudget(hosted, () => opened.handle(request));
       hosted.checkOpen();
-      yield response;
+      if (socket?.respond(response) !== true) yield response;
     }
     hosted.memory.stopped.throwIfAborted();
     hosted.checkOpen();
@@ -48,6 +63,7 @@ export async function* runEventLoop(
     hosted.eventLoopCount--;
     for (const signal of signals) signal.removeEventListener('abort', reader.end);
     opened.close();
+    socket?.close();
   }
 }
 
@@ -62,9 +78,7 @@ class RequestReader {
     requests: AsyncIterable<api.RunEventLoopRequest>,
     private readonly interrupt: () => void,
   ) {
-    void this.read(requests)
-      .catch((error: unknown) => (this.failure = error as Error))
-      .finally(this.end);
+    this.read(requests).then(this.end, this.fail);
   }
 
   /** Returns the next request, or undefined at the end of the stream. */
@@ -81,12 +95,20 @@ class RequestReader {
     this.interrupt();
   };
 
+  readonly fail = (error: unknown): void => {
+    this.failure ??= error as Error;
+    this.end();
+  };
+
+  /** Throws INVALID_REQUEST if too many requests are waiting. */
+  add(request: api.RunEventLoopRequest): void {
+    if (request.action?.$case === 'interrupt') this.interrupt();
+    else if (this.queue.push(request) > MAX_QUEUED_REQUESTS)
+      throw invalidRequest('too many pending requests; wait for each response before sending the next request');
+    this.waiter.wake();
+  }
+
   private async read(requests: AsyncIterable<api.RunEventLoopRequest>): Promise<void> {
-    for await (const request of requests) {
-      if (request.action?.$case === 'interrupt') this.interrupt();
-      else if (this.queue.push(request) > MAX_QUEUED_REQUESTS)
-        throw invalidRequest('too many pending requests; wait for each response before sending the next request');
-      this.waiter.wake();
-    }
+    for await (const request of requests) this.add(request);
   }
 }

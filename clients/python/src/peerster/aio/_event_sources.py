@@ -1,5 +1,7 @@
 """The two sources of events for an ``EventLoop``. Both respond to the requests of NetworkService.RunEventLoop."""
 
+import secrets
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -16,6 +18,7 @@ from peerster.aio._channel import CALL_TIMEOUT_SECONDS, ExitExplainer, Stream
 from peerster.aio._grpc import open_duplex
 from peerster.aio._interrupts import Wakeup
 from peerster.aio._reader import StreamReader
+from peerster.aio._socket import LocalSocket
 from peerster.aio.network import Network
 from peerster.aio.node import Node
 from peerster.errors import PeersterError, client_closed, invalid_state, translate_errors
@@ -30,28 +33,38 @@ _MIN_CONNECT_TIMEOUT_SECONDS = 0.5
 _MAX_CONNECT_TIMEOUT_SECONDS = 10
 _MAX_BATCH_MESSAGES = 16
 """Limits the time for which a backlog of messages delays the timers of a standalone node."""
+_SOCKET_KEY_BYTES = 32
+_PREFIX_BYTES = 4
+"""Size of the length that precedes each message on the socket. See ``OpenLoop.socket_key`` in network.proto."""
 
 
 class NetworkSource:
-    """The stream to a network server, which orders all events."""
+    """The stream to a network server, which orders all events, and the local socket that the server may offer."""
 
     def __init__(self, network: Network) -> None:
         with translate_errors():
             call, self._write = open_duplex(network.rpc.RunEventLoop, network._metadata)
-        self._reader = StreamReader(call, self, on_end=partial(self._write, None))
+        self._socket, self._is_local, self._received = LocalSocket(), False, bytearray()
+        self._reader = StreamReader(call, self, on_end=partial(_end_loop, self._write, self._socket))
         self._pending_count = 0
         self._monitor = find_monitor(network.rpc.RunEventLoop)
 
     async def exchange(self, request: npb.RunEventLoopRequest) -> npb.RunEventLoopResponse:
-        self._write(request)
+        if request.HasField("open"):
+            request.open.socket_key = secrets.token_bytes(_SOCKET_KEY_BYTES)
         self._pending_count += 1
-        async with ExitExplainer(self._monitor):
-            with translate_errors():
-                while (response := await self._read()) is not None:
-                    self._pending_count -= 1
-                    if self._pending_count == 0:  # Earlier responses belong to a run that was canceled.
-                        return response
-        raise client_closed("the event loop is closed")
+        if self._is_local:
+            message = request.SerializeToString()
+            self._socket.send(len(message).to_bytes(_PREFIX_BYTES) + message)
+        else:
+            self._write(request)
+        while self._pending_count > 0:  # Earlier responses belong to a run that was canceled.
+            # If the socket is closed, the stream reports why.
+            response = (await self._receive_locally() if self._is_local else None) or await self._receive()
+            self._pending_count -= 1
+        if response.HasField("opened") and response.opened.socket_address:
+            await self._connect(response.opened.socket_address, request.open.socket_key)
+        return response
 
     def interrupt(self) -> None:
         self._write(npb.RunEventLoopRequest(interrupt=True))
@@ -61,6 +74,34 @@ class NetworkSource:
         with suppress(PeersterError), translate_errors():  # The network may be gone, and the loop with it.
             if self._pending_count == 0:
                 await self._read()  # The server has canceled the handlers' calls when it ends the stream.
+
+    async def _connect(self, address: str, key: bytes) -> None:
+        """Switches to the server's socket, unless that fails, for example because the server is on another machine."""
+        with suppress(Exception):  # Windows has no AF_UNIX, and pytest-socket raises a RuntimeError.
+            await self._socket.connect(address)
+            self._socket.send(key[: _SOCKET_KEY_BYTES // 2])
+            self._is_local = await self._socket.receive() == key[_SOCKET_KEY_BYTES // 2 :]
+        if not self._is_local:
+            self._socket.close()
+
+    async def _receive_locally(self) -> npb.RunEventLoopResponse | None:
+        """Returns the next response on the socket, or None if the socket is closed."""
+        received = self._received
+        while len(received) < (end := _PREFIX_BYTES + int.from_bytes(received[:_PREFIX_BYTES])):
+            if not (chunk := await self._socket.receive()):
+                return None
+            received += chunk
+        response = npb.RunEventLoopResponse.FromString(bytes(received[_PREFIX_BYTES:end]))
+        del received[:end]
+        return response
+
+    async def _receive(self) -> npb.RunEventLoopResponse:
+        async with ExitExplainer(self._monitor):
+            with translate_errors():
+                response = await self._read()
+        if response is None:
+            raise client_closed("the event loop is closed")
+        return response
 
     async def _read(self) -> npb.RunEventLoopResponse | None:
         """Returns the next reply, or None at the end of the stream.
@@ -75,6 +116,12 @@ class NetworkSource:
                 return None
             if response.HasField("state"):
                 return response
+
+
+def _end_loop(write: Callable[[None], None], socket: LocalSocket) -> None:
+    """Ends the requests and any wait on the socket. Only the stream has keepalives that detect a hung server."""
+    write(None)
+    socket.close()
 
 
 class NodeSource:

@@ -3661,8 +3661,18 @@ class OpenLoop(_message.Message):
 
     NETWORK_FIELD_NUMBER: _builtins.int
     CLOCK_SKEW_FIELD_NUMBER: _builtins.int
+    SOCKET_KEY_FIELD_NUMBER: _builtins.int
     network: _builtins.str
     """The name of the network. Can be empty if the server has exactly one network."""
+    socket_key: _builtins.bytes
+    """Optional. A secret of 32 random bytes, which asks the server for a Unix domain socket. A round trip is much faster
+    on that socket than on the stream.
+
+    The client connects to `LoopOpened.socket_address` and sends the first 16 bytes in one write. The server replies
+    with the other 16 bytes. If any of this fails, the client continues on the stream. Otherwise, all further requests
+    except `interrupt`, and all responses except `heartbeat`, travel over the socket. Each message follows its length,
+    which has four bytes in big-endian order. The loop still ends with the stream, whose status reports the reason.
+    """
     @_builtins.property
     def clock_skew(self) -> _duration_pb2.Duration:
         """Optional. The maximum offset of an application's clock from the true time, in either direction. Each node's offset
@@ -3674,10 +3684,11 @@ class OpenLoop(_message.Message):
         *,
         network: _builtins.str = ...,
         clock_skew: _duration_pb2.Duration | None = ...,
+        socket_key: _builtins.bytes = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["clock_skew", b"clock_skew"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["clock_skew", b"clock_skew", "network", b"network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["clock_skew", b"clock_skew", "network", b"network", "socket_key", b"socket_key"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4076,8 +4087,13 @@ class LoopOpened(_message.Message):
 
     SEED_FIELD_NUMBER: _builtins.int
     VIRTUAL_START_TIME_FIELD_NUMBER: _builtins.int
+    SOCKET_ADDRESS_FIELD_NUMBER: _builtins.int
     seed: _builtins.int
     """The seed of the network."""
+    socket_address: _builtins.str
+    """The address of the socket that `OpenLoop.socket_key` has asked for, or empty if the server offers none. An address
+    that begins with a null character is in Linux's abstract namespace.
+    """
     @_builtins.property
     def virtual_start_time(self) -> _timestamp_pb2.Timestamp:
         """The date at network time 0. Unset if the network runs in real time, where applications read the machine's clock."""
@@ -4087,10 +4103,11 @@ class LoopOpened(_message.Message):
         *,
         seed: _builtins.int = ...,
         virtual_start_time: _timestamp_pb2.Timestamp | None = ...,
+        socket_address: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["virtual_start_time", b"virtual_start_time"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["seed", b"seed", "virtual_start_time", b"virtual_start_time"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["seed", b"seed", "socket_address", b"socket_address", "virtual_start_time", b"virtual_start_time"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
