@@ -284,29 +284,30 @@ test('sweep --until leaves existing runs out of the tables if they are not neede
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('sweep prints a reproduction command for runs that throw an error and completes the other runs', {
-  tags: ['slow'],
-}, async () => {
-  writeFileSync(
-    join(directory, 'strategy.ts'),
-    "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n",
-  );
-  const { status, io } = await sweep(
-    file,
-    '--vary',
-    'strategy=./strategy.ts,tree',
-    '--runs',
-    '5',
-    '--output-dir',
-    results(),
-  );
-  expect(status).toBe(1);
-  expect(io.stderr).toMatch(
-    /: 3 runs could not be executed: \S*strategy\.ts:1: Error: no idea; to reproduce, run: peerster network run .*lab\.yaml --seed 1 --engine emulated --set strategy=\.\/strategy\.ts$/m,
-  );
-  await sweep('merge', results());
-  expect(table()).toHaveLength(1 + 5);
-});
+test.for([
+  ['in a handler', "export default () => ({ onRumor() { throw new Error('no idea'); } });"],
+  ['in a timer', "export default (node) => { node.after(5, () => { throw new Error('no idea'); }); return {}; };"],
+  ['as it starts', "export default () => { throw new Error('no idea'); };"],
+] as const)(
+  'a run whose strategy throws %s is a failed run in shards, merges and resumed sweeps',
+  {
+    tags: ['slow'],
+  },
+  async ([, strategy]) => {
+    writeFileSync(join(directory, 'strategy.ts'), strategy);
+    const flags = [file, '--vary', 'strategy=./strategy.ts,tree', '--runs', '5', '--output-dir', results()];
+    for (const shard of ['1/2', '2/2']) expect((await sweep(...flags, '--shard', shard)).status).toBe(0);
+    expect((await sweep(...flags)).io.stderr).toContain(' 0 remaining');
+    const { status, io } = await sweep('merge', results());
+    expect(status).toBe(0);
+    expect(io.stdout).toMatch(
+      /10 runs, 5 failed; to reproduce the first failure, run: peerster network run .*lab\.yaml --seed 1 .*--set strategy=\.\/strategy\.ts$/m,
+    );
+    expect(table().filter((row) => /FAIL,\S*strategy\.ts:1: Error: no idea/.test(String(row)))).toHaveLength(5);
+    expect(readFileSync(join(results(), 'medians.csv'), 'utf8')).toMatch(/^\.\/strategy\.ts,5,0,0,/m);
+    expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('5 runs failed');
+  },
+);
 
 /** Simulates the first `count` of 1,000 runs. Each run takes `seconds`, and two run in parallel. */
 function showRuns(io: FakeIo, count: number, seconds: number): void {

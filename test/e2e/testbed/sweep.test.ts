@@ -93,6 +93,17 @@ test('a sweep loses only one run when a worker process is killed', async () => {
   expect(countSaved(directory, 1)).toBe(40 - 1);
 });
 
+test('a run whose strategy ends the worker process lowers the pass rate', async () => {
+  const strategy = 'export default (node) => (node.random.chance(0.1) ? process.exit(1) : {});';
+  writeFileSync(join(directory, 'exits.mjs'), strategy);
+  const flags = ['--set', 'strategy=./exits.mjs', '--set', 'assert=[]', '--runs', '3', '--jobs', '1'];
+  expect((await programs.runToEnd(...sweep, ...flags, '--output-dir', directory)).status).toBe(0);
+  const rows = readFileSync(join(directory, 'runs.csv'), 'utf8').trimEnd().split('\n').slice(1);
+  expect(rows).toHaveLength(6);
+  expect(rows).toContainEqual(expect.stringContaining(',FAIL,the worker process exited with status 1,inf,'));
+  expect(rows).toContainEqual(expect.stringContaining(',PASS,'));
+});
+
 test('a sweep records the Peerster build in its output directory and refuses to resume with a different build', async () => {
   const other = copyProgram(directory);
   writeFileSync(other, `${readFileSync(PROGRAM, 'utf8')}\n// changed`);

@@ -21,7 +21,7 @@ import {
   type SweepResults,
   selectDisplayedMetrics,
 } from '../../../testbed/report/sweep/metrics.js';
-import { RunErrors, runJobs, SWEEP_TASK, type SweepJob } from '../../../testbed/runner/sweep/run-jobs.js';
+import { executeInPool, RunErrors, runJobs, type SweepJob } from '../../../testbed/runner/sweep/run-jobs.js';
 import {
   checkParameters,
   collectSweepResults,
@@ -119,7 +119,7 @@ async function executeRuns(
     await runJobs(jobs, {
       concurrency: pool.size,
       execute: ({ combination, seed }) =>
-        pool.execute(SWEEP_TASK, { scenario: scenarios[combination] ?? scenarios[0], engine, seed }),
+        executeInPool(pool, { scenario: scenarios[combination] ?? scenarios[0], engine, seed }),
       isNeeded: (run) => !recorder.has(run.number) && !finished.has(run.number) && !errors.isAbandoned(run),
       onRunEnd: (run, result) => {
         finished.set(run.number, result);

@@ -1,10 +1,13 @@
 // Schedules and executes the runs of a sweep.
+import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { detectionTimeOf, getMetric, summarizeCustomMetrics } from '../../report/results.js';
 import { type MEMBERSHIP_COLUMNS, STABLE_METRICS, SWEEP_METRICS, type SweepRun } from '../../report/sweep/metrics.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
+import { strategiesOf } from '../../scenario/strategy.js';
 import { runScenarioRepeatedly } from '../run-all.js';
-import type { Task, TaskContext } from '../workers/worker-process.js';
+import type { WorkerPool } from '../workers/worker-pool.js';
+import { type Task, type TaskContext, WorkerExitError } from '../workers/worker-process.js';
 import type { PlannedRun } from './sweep-directory.js';
 
 /**
@@ -52,23 +55,34 @@ interface SweepRunRequest {
   readonly seed: number;
 }
 
-/** Executes one sweep run. Propagates errors from `openNetwork`, `ScenarioRunner.run` and a custom strategy. */
+/**
+ * Executes one sweep run in a pool. A custom strategy can end its worker, for example with an endless loop, which the
+ * watchdog stops. That run has failed. If it counted as missing instead, the pass rate would leave it out.
+ */
+export async function executeInPool(pool: WorkerPool, request: SweepRunRequest): Promise<SweepRun> {
+  try {
+    return await pool.execute(SWEEP_TASK, request);
+  } catch (error) {
+    if (!(error instanceof WorkerExitError) || strategiesOf(request.scenario).every(isStrategyName)) throw error;
+    const metrics = SWEEP_METRICS.map(({ column }) => [column, column.startsWith('time_to_') ? Infinity : Number.NaN]);
+    const failures = [error.message];
+    return {
+      seed: request.seed,
+      outcome: 'FAIL',
+      failures,
+      metrics: Object.fromEntries(metrics) as SweepRun['metrics'],
+    };
+  }
+}
+
+/** Executes one sweep run. Propagates errors from `openNetwork` and `ScenarioRunner.run`. */
 export const SWEEP_TASK: Task<SweepRunRequest, SweepRun> = { name: 'sweep', execute: executeSweepRun };
 
 async function executeSweepRun(
   { scenario, engine, seed }: SweepRunRequest,
   { signal }: TaskContext,
 ): Promise<SweepRun> {
-  const { runs } = await runScenarioRepeatedly(scenario, {
-    engine,
-    seed,
-    runs: 1,
-    signal,
-    // A sweep succeeds whatever the outcomes are, and the figures of an aborted run would distort its tables.
-    onRunEnd: ({ strategyError }) => {
-      if (strategyError !== undefined) throw strategyError;
-    },
-  });
+  const { runs } = await runScenarioRepeatedly(scenario, { engine, seed, runs: 1, signal });
   const { report, assertionResults, result } = runs[0];
   const failed = assertionResults.filter(({ passed }) => !passed).map(({ assertion }) => assertion);
   const measures = SWEEP_METRICS.map(({ column, number }) => [column, getMetric(report, number)]);
@@ -95,8 +109,8 @@ async function executeSweepRun(
 }
 
 /**
- * A parameter combination is abandoned after this many errors if none of its runs has completed. The cause is usually a
- * bug in the strategy or insufficient memory.
+ * A parameter combination is abandoned after this many errors if none of its runs has completed. The cause is usually
+ * insufficient memory.
  */
 const MAX_ERRORS_PER_COMBINATION = 3;
 

@@ -28,6 +28,9 @@ export interface TaskContext {
 /** Indicates that a worker reached its heap limit. */
 export class OutOfMemoryError extends Error {}
 
+/** Indicates that a worker exited by itself during a task, as opposed to being killed by a signal. */
+export class WorkerExitError extends Error {}
+
 type ParentMessage = { readonly task: string; readonly request: unknown; readonly maxHeapBytes: number } | 'stop';
 
 type WorkerMessage =
@@ -79,7 +82,7 @@ export class WorkerProcess {
     this.exited = new Promise<Error>((resolve) => {
       this.child.on('error', (error) => resolve(new Error(`cannot start a worker process: ${error.message}`)));
       this.child.on('close', (status, signal) =>
-        resolve(isOutOfMemory ? new OutOfMemoryError() : new Error(describeExit(status, signal))),
+        resolve(isOutOfMemory ? new OutOfMemoryError() : toExitError(status, signal)),
       );
     });
     void this.exited.then((error) => {
@@ -130,10 +133,12 @@ export class WorkerProcess {
   }
 }
 
-function describeExit(status: number | null, signal: NodeJS.Signals | null): string {
-  if (signal === 'SIGKILL')
-    return 'the worker process was killed, possibly because the machine ran out of memory; use fewer nodes or messages, or stop other programs';
-  return `the worker process exited with ${signal === null ? `status ${status}` : `signal ${signal}`}`;
+function toExitError(status: number | null, signal: NodeJS.Signals | null): Error {
+  if (signal === null) return new WorkerExitError(`the worker process exited with status ${status}`);
+  if (signal !== 'SIGKILL') return new Error(`the worker process exited with signal ${signal}`);
+  return new Error(
+    'the worker process was killed, possibly because the machine ran out of memory; use fewer nodes or messages, or stop other programs',
+  );
 }
 
 /** Minimum interval between a worker's progress messages. */
