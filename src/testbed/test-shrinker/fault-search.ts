@@ -143,7 +143,7 @@ export class FaultSearch {
     this.runCount++;
     if (run === undefined) this.timeoutCount++;
     const difference = this.describeDifference(run, faults);
-    const outcome = difference ?? 'failed in the same way';
+    const outcome = difference ?? `failed ${describeSameness(this.original.failure)}`;
     this.options.onRun(this, faults.length, outcome);
     return { run, isSame: difference === undefined, outcome };
   }
@@ -152,12 +152,18 @@ export class FaultSearch {
     if (run === undefined) return 'did not finish in time';
     const { failure, faults } = run;
     if (failure === undefined) return 'passed';
-    if (!isSameTestFailure(failure, this.original.failure)) return `failed differently: ${failure.message}`;
+    if (!isSameTestFailure(failure, this.original.failure))
+      return failure.isUnrecognized ? 'failed with different output' : `failed differently: ${failure.message}`;
     const keys = new Set(selected.map(keyOf));
     return faults.every((fault) => keys.has(keyOf(fault)))
       ? undefined
       : 'failed in another network or with another seed';
   }
+}
+
+/** Returns what another run has in common with a failure if `isSameTestFailure` accepts that run. */
+export function describeSameness({ isUnrecognized }: TestFailure): string {
+  return isUnrecognized ? 'with the same output' : 'in the same way';
 }
 
 /** Reports whether a run has started other networks instead of those into which the original run injected faults. */

@@ -1,7 +1,8 @@
 // Determines how a test has failed, so that shrinking does not drift from one bug to another.
 //
 // The pytest and Vitest fixtures send the test's error to the server for the diagram. Go's testing package does not reveal
-// the error, and other test runners have no fixtures, so their output is searched instead.
+// the error, and other test runners have no fixtures, so their output is searched instead. If the search recognizes no error,
+// two runs count as equal only if their whole output is equal apart from numbers.
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -11,14 +12,22 @@ export interface TestFailure {
   readonly message: string;
   /** The file and line that raised the error, or an empty string if the output does not show them. */
   readonly location: string;
+  /** Further output that must match, because the output does not show which location raised the error. */
+  readonly context?: string;
+  /** Set if the output has no known error. `message` is then its last line. */
+  readonly isUnrecognized?: boolean;
 }
 
-/** Patterns for the error in the output of pytest, of node:test as TAP and of JavaScript, in this order. */
+/** Patterns for the error in the output of pytest, of node:test as TAP, of Rust, of Java and of JavaScript, in this order. */
 const MESSAGE_PATTERNS = [
   /^E {2,}(\S.*)/m,
   /^ +error: (?:\|-\n +)?(.+)/m,
+  /^thread .* panicked at .*:\n(.+)/m,
+  /^(?:Exception in thread ".*?" |[ \t]*(?:=> )?(?=[a-z][\w.]+\.Assertion\w*Error))(.+)/m,
   /^[ \t]*((?:panic|[\w.]*(?:Error|Exception))(?: \[\w+\])?: .*)/m,
 ];
+/** Matches a source location in any language, for example `Register.java:30`. */
+const LOCATION_PATTERN = /(?<![\w-])[\w-]+\.[a-z]+:(?:line )?\d+/g;
 /** Patterns for a frame in the output of Vitest and in a JavaScript stack trace. */
 const JAVASCRIPT_FRAME_PATTERNS = [
   /^ ❯ (?:.* )?(\S+:\d+):\d+$/gm,
@@ -45,17 +54,26 @@ const PYTHON_HARNESS_PATTERN = /(python[\\/]src|-packages)[\\/](peerster|pytest_
 export function findFailure(output: string, testError: string, directory: string): TestFailure {
   const goFailure = /^--- FAIL: /m.test(output) ? findGoFailure(output, directory) : undefined;
   if (goFailure !== undefined) return goFailure;
-  const search = (patterns: readonly RegExp[]) => patterns.map((pattern) => pattern.exec(output)?.[1]).find(Boolean);
+  const error = MESSAGE_PATTERNS.map((pattern) => pattern.exec(output)).find(Boolean);
+  const lastLine = output.trim().split('\n').at(-1) ?? '';
   // pytest's own report takes precedence over the tracebacks that the test has logged.
   const python = /^E {2,}\S/m.test(output) ? undefined : findPythonFailure(output);
-  const message =
-    testError.split('\n')[0] || (python?.message ?? search(MESSAGE_PATTERNS) ?? output.trim().split('\n').at(-1));
+  const message = testError.split('\n')[0] || (python?.message ?? error?.[1]);
   // An asyncio TaskGroup wraps every error in an exception group with the same message. Use the wrapped error instead,
   // or different failures would look the same.
-  const member = /ExceptionGroup|^ +\+-+$/.test(message ?? '') ? GROUP_MEMBER_PATTERN.exec(output)?.[1] : undefined;
+  const member = /ExceptionGroup|^ +\+-+$/.test(message ?? lastLine)
+    ? GROUP_MEMBER_PATTERN.exec(output)?.[1]
+    : undefined;
   if (member !== undefined) return findFailure(member.replaceAll(/^ +\| /gm, ''), '', directory);
   const location = python?.location || (findPytestLocation(output) ?? findJavaScriptLocation(output) ?? '');
-  return { message: message || 'the command fails without output', location };
+  const listLocations = (text: string) => [...new Set(text.match(LOCATION_PATTERN))].join();
+  if (message === undefined) {
+    const context = listLocations(output) + withoutNumbers(output);
+    return { message: lastLine || 'the command fails without output', location, context, isUnrecognized: true };
+  }
+  if (location !== '' || testError !== '') return { message, location };
+  // Two assertions can have the same message, and a test can log an error that is not its failure.
+  return { message, location, context: listLocations(output.slice(error?.index)) || withoutNumbers(lastLine) };
 }
 
 /** Returns the innermost frame of the user's code, or else of a third-party package, for example in its background task. */
@@ -139,10 +157,10 @@ export function readSourceLine(location: string, directory: string): string {
   }
 }
 
-/** Reports whether two failures have the same location, and the same message apart from numbers. */
+/** Reports whether two failures have the same location and context, and the same message apart from numbers. */
 export function isSameTestFailure(a: TestFailure, b: TestFailure): boolean {
   const normalize = ({ message }: TestFailure) => withoutNumbers(withoutNetworkState(message));
-  return a.location === b.location && normalize(a) === normalize(b);
+  return a.location === b.location && a.context === b.context && normalize(a) === normalize(b);
 }
 
 /** If a loop's `run_until` times out, the clients append the state of the network, which depends on every fault. */

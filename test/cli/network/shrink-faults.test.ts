@@ -66,6 +66,13 @@ describe('peerster network shrink -- COMMAND', { tags: ['slow'] }, () => {
     expect(await shrink(commandWith(body))).toMatchObject({ status: 0, faults });
   });
 
+  test('compares the whole output, and does not claim the same failure, if it recognizes no error', async () => {
+    const { stderr, faults } = await shrink(commandWith('has 2 && echo lost || echo timeout; echo FAILED; exit 1'));
+    expect(faults).toEqual(['2']);
+    expect(stderr).toContain('no error was recognized');
+    expect(stderr).not.toContain('in the same way');
+  });
+
   test('continues with the replay command of a search that reached --max-runs', async () => {
     const command = `cd ${directory} && sh test.sh 'has 2 && fail lost'`;
     const { stdout, faults } = await shrink(['--max-runs=4', '--', command]);
@@ -234,7 +241,38 @@ describe('the failure of a test', () => {
     ['a Go helper', goOutput('kv_test.go:3: timed out', 'kv_test.go:1: started'), 'timed out', 'kv_test.go:3'],
     ['a Go panic', `${goOutput('kv_test.go:1: started')}\npanic: two leaders`, 'panic: two leaders', ''],
   ])('findFailure reads the output of %s', (_, output, message, location) => {
-    expect(findFailure(output, '', directory)).toEqual({ message, location });
+    expect(findFailure(output, '', directory)).toMatchObject({ message, location });
+  });
+
+  /** The output of each runner, given a line of the test's log, the error's message and the line that raised it. */
+  const RUNNERS: Record<string, (log: string, message: string, line: number) => string> = {
+    java: (log, message, line) =>
+      `${log}\nException in thread "main" java.lang.IllegalStateException: ${message}\n\tat R.check(R.java:${line})\n\tat R.main(R.java:9)\n`,
+    Maven: (log, message, line) =>
+      `${log}\n[ERROR] RTest.test -- Time elapsed: 0.${log.length} s <<< FAILURE!\norg.opentest4j.AssertionFailedError: ${message}\n\tat org.junit.jupiter.api.Assertions.fail(Assertions.java:138)\n\tat RTest.test(RTest.java:${line})\n\n[INFO] BUILD FAILURE\n[ERROR] [Help 1] MojoFailureException\n`,
+    Gradle: (log, message, line) =>
+      `${log}\nRTest > test() FAILED\n    org.opentest4j.AssertionFailedError: ${message}\n        at RTest.test(RTest.java:${line})\n\nBUILD FAILED in 2s\n`,
+    'the JUnit console': (log, message, line) =>
+      `${log}\n    => java.lang.AssertionError: ${message}\n       RTest.test(RTest.java:${line})\n[ 1 tests failed ]\n`,
+    'cargo test': (log, message, line) =>
+      `${log}\n\nthread 'safety' (${log.length}) panicked at src/lib.rs:${line}:5:\n${message}\nnote: run with \`RUST_BACKTRACE=1\`\n\nerror: test failed, to rerun pass \`--lib\`\n`,
+  };
+
+  test.each(Object.entries(RUNNERS))('errors from %s differ by message and line, but not by log', (_, print) => {
+    const find = (...run: Parameters<typeof print>) => findFailure(print(...run), '', directory);
+    const original = find('java.io.IOException: timed out at Client.java:7', 'lost 3 writes', 30);
+    expect(original.message).toMatch(/lost 3 writes$/);
+    const others = [find('elected', 'lost 2 writes', 30), find('', 'lost 3 writes', 55), find('', 'no leader', 30)];
+    expect(others.map((other) => isSameTestFailure(original, other))).toEqual([true, false, false]);
+  });
+
+  test.each([
+    ['lost 3 writes\n1 FAILED TEST', 'lost 2 writes\n1 FAILED TEST', true],
+    ['lost 3 writes\n1 FAILED TEST', 'no leader\n1 FAILED TEST', false],
+    ['kv.cc:30: Failure\n1 FAILED TEST', 'kv.cc:55: Failure\n1 FAILED TEST', false],
+    ['Error: retrying\nlost a write', 'Error: retrying\nno leader', false],
+  ])('the outputs %j and %j are the same failure: %s', (a, b, isSame) => {
+    expect(isSameTestFailure(findFailure(a, '', directory), findFailure(b, '', directory))).toBe(isSame);
   });
 
   test.each([

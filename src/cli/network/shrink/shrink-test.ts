@@ -7,7 +7,12 @@ import { inTemporaryDirectory } from '../../../system/partial-files.js';
 import { MAX_TIMER_DELAY_MS } from '../../../system/system-clock.js';
 import { FAULTS_VARIABLE } from '../../../testbed/server/fault-selection.js';
 import { joinCommand } from '../../../testbed/test-shrinker/command-line.js';
-import { checkFirstRun, type FailedRun, FaultSearch } from '../../../testbed/test-shrinker/fault-search.js';
+import {
+  checkFirstRun,
+  describeSameness,
+  type FailedRun,
+  FaultSearch,
+} from '../../../testbed/test-shrinker/fault-search.js';
 import { readSourceLine } from '../../../testbed/test-shrinker/test-failure.js';
 import { runTest } from '../../../testbed/test-shrinker/test-run.js';
 import { escapeUnprintable } from '../../../text/escape.js';
@@ -52,6 +57,10 @@ export async function shrinkTest(words: readonly string[], flags: ShrinkTestFlag
     throw new Error(`${timeout.aborted ? '--timeout expired' : 'interrupted'} before the test had finished once`);
   const original = checkFirstRun(first);
   showRun(1, original.faults.length, `failed: ${original.failure.message}`);
+  if (original.failure.isUnrecognized)
+    io.err(
+      'no error was recognized, so any change in the output keeps a fault; to avoid that, print the error as "Error: MESSAGE"\n',
+    );
   if (original.digests.some(({ digest, expected }) => digest !== '' && expected !== '' && digest !== expected))
     io.err("warning: this run does not match the command's digest, so it may not be the failure that was reported\n");
 
@@ -92,7 +101,7 @@ function formatResult(search: FaultSearch, files: readonly string[], advice: str
   const { original, best, runCount, timeoutCount, isComplete, isDeterministic } = search;
   const hasSeveralNetworks = new Set(original.faults.map(({ network }) => network)).size > 1;
   const notes = [
-    best.faults.length === 0 && 'the test fails in the same way without random faults',
+    best.faults.length === 0 && `the test fails ${describeSameness(best.failure)} without random faults`,
     !isComplete &&
       `the search stopped early, so some faults may be unnecessary; to continue, shrink the replay command${advice}`,
     timeoutCount > 0 && `${formatCount(timeoutCount, 'run')} did not finish in time, so some faults may be unnecessary`,
