@@ -69,7 +69,7 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		return nil, err
 	}
 	node.name, node.gossipAddress = ready["name"].(string), ready["gossipAddress"].(string)
-	node.process = &nodeProcess{launcher: launcher, args: restartArgs(args, ready), private: private, links: newNodeLinks(), turn: make(chan struct{}, 1)}
+	node.process = &nodeProcess{launcher: launcher, args: restartArgs(args, ready), private: private, credentials: credentialsFor(ready), links: newNodeLinks(), turn: make(chan struct{}, 1)}
 	node.process.current.Store(process)
 	node.exits = exits
 	return node, nil

@@ -63,7 +63,7 @@ export function createNodeService(
     getVersionVector: () => getVersionVector(context),
     awaitRumors: (request, call) => awaitRumors(context, request, call),
     watchEvents: (request, call) => watchEvents(context, request, call),
-    shutdown: () => shutdown(context),
+    shutdown: ({ brief }) => shutdown(context, brief),
   };
 }
 
@@ -72,8 +72,8 @@ export function createNodeService(
  * An emulated node closes before the response, because its departure from a cluster advances virtual time, and the
  * caller's next command would race with the clock.
  */
-async function shutdown({ control }: ServiceContext): Promise<ShutdownResponse> {
-  const report = await control.drain();
+async function shutdown({ control }: ServiceContext, isBrief: boolean): Promise<ShutdownResponse> {
+  const report = await control.drain(isBrief);
   const cause = control.closing.aborted ? (control.closing.reason as Error).message : 'the node is paused';
   if (control.clock.isVirtual) await control.leave();
   else setImmediate(() => void control.leave());

@@ -72,8 +72,8 @@ const DEFINITIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     'clients/typescript/src/exits.ts': 'EXIT_TIMEOUT_MS',
   },
   Stop: {
-    [GO_PROGRAM]: 'stopTimeout',
-    [`${PYTHON}/_program.py`]: 'stop(self, timeout: float',
+    [GO_PROGRAM]: 'StopTimeout',
+    [`${PYTHON}/_program.py`]: 'STOP_TIMEOUT_SECONDS',
     [TYPESCRIPT_PROGRAM]: 'STOP_TIMEOUT_MS',
   },
 };

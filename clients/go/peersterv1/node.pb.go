@@ -7316,7 +7316,15 @@ func (*TraceEvent_Data) isTraceEvent_Payload() {}
 //     set `min_replicas` to 2 to wait for the acknowledgment when you send. Metadata: `remainingMessages`.
 //   - UNAVAILABLE (CLOSED): The handover was cut short, for example by a crash or a long pause. Messages may be lost.
 type ShutdownRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// If true, the node waits only for the messages that no other node has ever confirmed, and gives up after a second
+	// without progress, or a few round trips later if a neighbor is known to be slow. Instead of failing with
+	// HANDOVER_FAILED, the call returns a note if such messages are not on disk, unless the node has never had a peer. For
+	// three seconds after a start on a fixed gossip port, the node assumes that an earlier process may have had peers.
+	//
+	// The client libraries set this field when they close a node that they have started. It has no effect if the node is
+	// already stopping.
+	Brief         bool `protobuf:"varint,1,opt,name=brief,proto3" json:"brief,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7349,6 +7357,13 @@ func (x *ShutdownRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ShutdownRequest.ProtoReflect.Descriptor instead.
 func (*ShutdownRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *ShutdownRequest) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
 }
 
 // Response message for NodeService.Shutdown.
@@ -7855,8 +7870,9 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\vbest_effort\x18) \x01(\bR\n" +
 	"bestEffortB\t\n" +
 	"\apayloadB\b\n" +
-	"\x06_epoch\"\x11\n" +
-	"\x0fShutdownRequest\"(\n" +
+	"\x06_epoch\"'\n" +
+	"\x0fShutdownRequest\x12\x14\n" +
+	"\x05brief\x18\x01 \x01(\bR\x05brief\"(\n" +
 	"\x10ShutdownResponse\x12\x14\n" +
 	"\x05notes\x18\x01 \x03(\tR\x05notes*z\n" +
 	"\n" +

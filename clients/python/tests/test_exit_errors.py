@@ -19,6 +19,7 @@ def failure_of(action: Callable[[], object]) -> PeersterError:
     return caught.value
 
 
+@pytest.mark.filterwarnings("ignore:node .* stopped with 1 message")
 def test_calls_and_reads_report_a_node_that_dies_and_watches_resume_after_a_restart() -> None:
     with ThreadPoolExecutor() as pool, Node.start("alice") as node:
         assert node.process is not None

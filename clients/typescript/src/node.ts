@@ -239,8 +239,12 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Closes the connection. Pending and later calls fail with `CLIENT_CLOSED`. Also stops the process if `startNode`
-   * started it. Has no effect on a node from `Network.node`, which shares the network's connection.
+   * Closes the connection. Pending and later calls fail with `CLIENT_CLOSED`. Has no effect on a node from
+   * `Network.node`, which shares the network's connection.
+   *
+   * Also stops the process if `startNode` started it. The process first hands over the messages that no other node has
+   * confirmed, for as long as a peer makes progress. If some may be lost, this method warns on the console. Use
+   * {@link Node.shutdown} to get an error instead.
    */
   async close(): Promise<void> {
     await this.connection.close();
@@ -715,7 +719,7 @@ export class Node implements AsyncDisposable {
 
   /**
    * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. For a node from
-   * `startNode`, it also waits for the process to exit. {@link Node.close} does not wait for a handover.
+   * `startNode`, it also waits for the process to exit.
    * If the stop succeeds although messages may be lost, such as private messages that are not on disk, it warns on the console.
    *
    * @throws {PeersterError} `HANDOVER_FAILED` if a message that was sent through this node is not on its disk, and no

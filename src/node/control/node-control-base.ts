@@ -153,8 +153,8 @@ export abstract class NodeControlBase {
     return reached;
   }
 
-  drain(): Promise<DrainReport | undefined> {
-    return (this.draining ??= this.handOver());
+  drain(isBrief = false): Promise<DrainReport | undefined> {
+    return (this.draining ??= this.handOver(isBrief));
   }
 
   leave(): Promise<DrainReport | undefined> {
@@ -171,10 +171,10 @@ export abstract class NodeControlBase {
   }
 
   /** Runs the drain. Called at most once. */
-  protected async handOver(): Promise<DrainReport | undefined> {
+  protected async handOver(isBrief: boolean): Promise<DrainReport | undefined> {
     const { node } = this;
     try {
-      this.command(() => node.drain());
+      this.command(() => node.drain(isBrief));
       await this.untilOrTimeout(() => node.drainReport !== undefined, node.settings.drainTimeout);
       this.command(() => node.endDrain());
     } catch (error) {

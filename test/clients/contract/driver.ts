@@ -43,6 +43,8 @@ const MAX_ATTEMPT_BURST = 9;
 const MIN_ATTEMPT_INTERVAL_MS = 600;
 const MAX_MESSAGE_BYTES = 8_192;
 const FLOOD_BATCH_SIZE = 250;
+/** More messages than a node sends before its first acknowledgment arrives. */
+const HANDOVER_COUNT = 1_000;
 
 const NO_CREDENTIALS = { tls: '', token: '' };
 const N1 = NodeSelection.fromPartial({ names: ['n1'] });
@@ -225,6 +227,10 @@ class Driver {
         return this.rejoin();
       case 'await-new-epoch':
         return this.awaitNewEpoch();
+      case 'hand-over':
+        return this.handOver();
+      case 'fail-handover':
+        return this.failHandover();
       case 'slow-clock':
         return networks.setSpeed({ network, speed: 1 });
       case 'await-poll':
@@ -546,6 +552,27 @@ class Driver {
     const { error = 'OK' } = await this.runner.call({ ...wait, timeout: '30' });
     check(error === 'TIMED_OUT', `a wait for a version vector matches an earlier epoch: ${error}`);
     await this.call({ do: 'close', client: 'second' });
+  }
+
+  private async closeAfterSending(count: number): Promise<void> {
+    await this.startSecondNode(false);
+    await this.call({ do: 'add-peer', client: 'second', address: this.gossipAddress });
+    const texts = Array.from({ length: count }, (_, index) => `m${index}`.padEnd(40));
+    await this.call({ do: 'send', client: 'second', node: 'n2', texts, isBestEffort: false });
+    await this.call({ do: 'close', client: 'second' });
+  }
+
+  private async handOver(): Promise<void> {
+    await this.closeAfterSending(HANDOVER_COUNT);
+    await this.identify({ do: 'identify', rumorCount: HANDOVER_COUNT });
+  }
+
+  private async failHandover(): Promise<void> {
+    await this.call({ do: 'kill', client: 'main' });
+    await this.closeAfterSending(1);
+    await this.waitFor('close does not warn', () => this.runner.errorOutput.includes('stopped with 1 message that'));
+    await this.awaitIdle();
+    this.runner.errorOutput = '';
   }
 
   private changeHarness({ what }: StepOf<'change-harness'>): Promise<Reply> {

@@ -105,6 +105,10 @@ export type Step =
   | { readonly do: 'rejoin' }
   /** Waits for the version vector of a node whose earlier epoch has the same IDs. The wait must time out. */
   | { readonly do: 'await-new-epoch' }
+  /** Closes a second node just after it has accepted a batch. Its peer, the standalone `n1`, must receive all of it. */
+  | { readonly do: 'hand-over' }
+  /** Closes a second node that has a message and whose peer is down. The client must warn, and the call must succeed. */
+  | { readonly do: 'fail-handover' }
   | { readonly do: 'change-harness'; readonly what: 'directory' | 'PEERSTER_PROGRAM' | 'PATH' | 'NODE_OPTIONS' }
   // Steps that the driver executes.
   /**

@@ -10,8 +10,13 @@ import { seeds } from '../../support/seeds.js';
 import { runScenario, type SharedServer } from '../contract/driver.js';
 import { generateScenario } from '../contract/model.js';
 import { BUILDERS, Runner } from '../contract/runner.js';
+import type { Scenario } from '../contract/steps.js';
 
 const SAMPLE_SIZE = 25;
+const HANDOVER_SCENARIO: Scenario = {
+  setup: { target: 'standalone', hasStorage: false, hasPeer: false, anyPort: '0', hasShellOptions: false },
+  steps: [{ do: 'hand-over' }, { do: 'fail-handover' }],
+};
 
 let server: SharedServer;
 beforeAll(async () => {
@@ -36,15 +41,24 @@ for (const [client, prerequisites] of [
     beforeAll(async () => void (command = await BUILDERS[client]()), 600_000);
     afterAll(() => idleRunners.forEach((runner) => runner.kill()));
 
-    test.concurrent.each(seeds(SAMPLE_SIZE))('keeps the contract in scenario %i', async (seed) => {
+    async function run(scenario: Scenario, replay: string): Promise<void> {
       const runner = idleRunners.pop() ?? new Runner(command);
-      const replay = `make verify CHECK=clients ARGS="--client=${client} --seed=${seed}"`;
       try {
-        await runScenario(generateScenario(seed, client === 'typescript', seed > SAMPLE_SIZE), runner, server, replay);
+        await runScenario(scenario, runner, server, replay);
         idleRunners.push(runner);
       } catch (error) {
         runner.kill();
         throw error;
       }
-    });
+    }
+
+    test.concurrent.each(seeds(SAMPLE_SIZE))('keeps the contract in scenario %i', (seed) =>
+      run(
+        generateScenario(seed, client === 'typescript', seed > SAMPLE_SIZE),
+        `make verify CHECK=clients ARGS="--client=${client} --seed=${seed}"`,
+      ),
+    );
+
+    test.concurrent('hands messages over in close, and warns if the peer is down', () =>
+      run(HANDOVER_SCENARIO, `npx vitest run test/clients/live/contract.test.ts -t "${client} client hands"`));
   });

@@ -24,7 +24,8 @@ const (
 	// maxLineBytes is the length at which an output line is split.
 	maxLineBytes = 64 << 10
 	readyTimeout = 20 * time.Second
-	stopTimeout  = 5 * time.Second
+	// StopTimeout limits the wait for a program that has been asked to stop.
+	StopTimeout = 5 * time.Second
 	// outputTimeout limits how long a child process can keep the output pipe open after the program exits.
 	outputTimeout = 2 * time.Second
 )
@@ -262,7 +263,7 @@ func (p *Process) Stop() {
 	_ = p.stdin.Close()
 	select {
 	case <-p.exited:
-	case <-time.After(stopTimeout):
+	case <-time.After(StopTimeout):
 		p.Kill()
 	}
 }

@@ -34,6 +34,7 @@ _DRAIN_TIMEOUT_SECONDS = 2.0
 """Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
 _EXIT_POLL_INTERVAL_SECONDS = 0.005
 _START_TIMEOUT_SECONDS = 20.0
+STOP_TIMEOUT_SECONDS = 5.0
 _KILLED_STATUS = 1 if sys.platform == "win32" else -signal.SIGKILL
 _READY_PREFIX = '{"ready":true'
 
@@ -190,7 +191,7 @@ class Process:
         message = f"the program did not start{within}; output:\n{output}"
         raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
 
-    def stop(self, timeout: float = 5.0) -> None:
+    def stop(self, timeout: float = STOP_TIMEOUT_SECONDS) -> None:
         """Closes standard input and waits for the program to exit. Kills it after ``timeout`` seconds.
 
         Unlike SIGTERM, closing standard input does not make a node hand over its messages.
@@ -247,7 +248,7 @@ class Process:
             self._reader.join(_DRAIN_TIMEOUT_SECONDS)
             self._unexpected_exits.append(self._monitor.describe())
 
-    def _wait_for_exit(self, pid: int, timeout: float = 5.0) -> None:
+    def _wait_for_exit(self, pid: int, timeout: float = STOP_TIMEOUT_SECONDS) -> None:
         """Waits until the child with the given ID has exited or has been replaced, for at most ``timeout`` seconds."""
         deadline = Deadline(timeout)  # The timeout of Popen.wait would never expire under a frozen clock.
         while self.pid == pid and self.is_running and deadline.remaining():

@@ -85,6 +85,8 @@ class Owner:
         with ExitStack() as stack:
             for resource in resources:
                 resource._before_close = None
+                if resource.process is not None and resource.process._monitor.node_name:
+                    resource.process._monitor.is_stop_requested = True  # Skips the handover, which no test can observe.
                 stack.callback(resource.close)
             for check in self.checks:
                 check.before_close()

@@ -21,7 +21,8 @@ import { Turns } from '../turns.js';
 
 const MAX_OUTPUT_LINES = 200;
 const READY_TIMEOUT_MS = 20_000;
-const STOP_TIMEOUT_MS = 5_000;
+/** @internal */
+export const STOP_TIMEOUT_MS = 5_000;
 
 /** Locations of the program relative to this module, in the built package and in the source tree. */
 const PROGRAM_PATHS = ['./peerster.cjs', '../peerster.cjs', '../../../../dist/peerster.cjs'];

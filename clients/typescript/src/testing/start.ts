@@ -19,6 +19,7 @@ import { Network } from '../network.js';
 import { isCustomStrategy, type NetworkOptions, type StrategyNameOrPath, toCreateRequest } from '../network-options.js';
 import { Node, type NodeOrAddress } from '../node.js';
 import type { LoadedCredentials } from '../node-variables.js';
+import { warnAbout } from '../notes.js';
 import {
   type CallOptions,
   type RestartOptions,
@@ -30,7 +31,7 @@ import {
 import { RESPONSE_TIMEOUT_MS } from '../timeouts.js';
 import { Turns } from '../turns.js';
 import { NodeLinks } from './node-links.js';
-import { makeDirectory, Program, type ReadyLine } from './program.js';
+import { makeDirectory, Program, type ReadyLine, STOP_TIMEOUT_MS } from './program.js';
 
 const RECONNECT_INTERVAL_MS = 20;
 
@@ -151,11 +152,12 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
   const argv = ['node', '--ready', '--ignore-env', ...valueFlags, ...tagFlags, ...flags];
   const program = new Program(argv, { directory, cwd: process.cwd() });
   const ready = await readyOrStop(program);
+  const credentials = await credentialsFor(ready);
   const server = connectAndOwn(
     ready['uiAddress'] as string,
-    await credentialsFor(ready),
+    credentials,
     () => lifecycle.monitor,
-    () => program.stop(),
+    () => handOver(program, ready, credentials).finally(() => program.stop()),
   );
   const rpc = server.node({});
   const restartArgv = [...argv, ...(ready.restartFlags ?? [])];
@@ -166,6 +168,24 @@ export async function startNode(options: StartNodeOptions = {}): Promise<Started
     lifecycle,
   );
   return Object.assign(node, { program });
+}
+
+/** Uses a new connection, so that pending calls fail with CLIENT_CLOSED and do not see the node stop. */
+async function handOver(program: Program, ready: ReadyLine, credentials: LoadedCredentials): Promise<void> {
+  if (program.pid === undefined || program.monitor.isStopRequested) return;
+  const connection = connectLazily(ready['uiAddress'] as string, credentials, () => program.monitor);
+  try {
+    const rpc = connection.node({});
+    // Only the node's drainTimeout limits Shutdown, so first check that the process is not frozen.
+    await rpc.getNode({}, { signal: AbortSignal.timeout(STOP_TIMEOUT_MS) });
+    warnAbout((await rpc.shutdown({ brief: true })).notes);
+  } catch (error) {
+    warnAbout([
+      `node "${ready['name']}" may have stopped without handing over its messages: ${(error as Error).message}`,
+    ]);
+  } finally {
+    await connection.close();
+  }
 }
 
 /** Kills, restarts and closes a started node. The calls take turns, and a restart's turn includes the reconnection. */

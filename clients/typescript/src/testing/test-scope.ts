@@ -103,6 +103,9 @@ export class TestScope {
   /** Closes all open clients. */
   async close(): Promise<void> {
     this.isClosed = true;
+    // Skip the handover of standalone nodes, which no test can observe.
+    for (const client of this.clients.keys())
+      if (!(client instanceof Network)) client.program.monitor.isStopRequested = true;
     await Promise.all([...this.clients.keys()].map((client) => client.close()));
   }
 }

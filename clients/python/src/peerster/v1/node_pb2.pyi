@@ -4050,12 +4050,24 @@ class ShutdownRequest(_message.Message):
 
     DESCRIPTOR: _descriptor.Descriptor
 
+    BRIEF_FIELD_NUMBER: _builtins.int
+    brief: _builtins.bool
+    """If true, the node waits only for the messages that no other node has ever confirmed, and gives up after a second
+    without progress, or a few round trips later if a neighbor is known to be slow. Instead of failing with
+    HANDOVER_FAILED, the call returns a note if such messages are not on disk, unless the node has never had a peer. For
+    three seconds after a start on a fixed gossip port, the node assumes that an earlier process may have had peers.
+
+    The client libraries set this field when they close a node that they have started. It has no effect if the node is
+    already stopping.
+    """
     def __init__(
         self,
+        *,
+        brief: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["brief", b"brief"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
