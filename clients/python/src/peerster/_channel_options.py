@@ -20,6 +20,7 @@ OPTIONS = (
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.max_receive_message_length", 64 << 20),
     # If a stopping node refuses a stream, gRPC's own retry can leave the call blocked for good, even after a cancel.
+    # The client therefore repeats refused calls itself (see ``is_unprocessed``).
     ("grpc.enable_retries", 0),
     # Ignore $http_proxy, as the other Peerster clients do.
     ("grpc.enable_http_proxy", 0),

@@ -155,6 +155,16 @@ def translate_errors(timeout_message: str = "") -> Iterator[None]:
         raise client_closed() from None
 
 
+def is_unprocessed(error: BaseException | None) -> bool:
+    """Returns whether a gRPC error means that the server has refused the call with GOAWAY.
+
+    A proxy does so when it recycles a connection. Such a call has had no effect, so repeating it is safe. gRPC reports
+    this outcome only in the details. If the server may have begun the call, they name the closed socket first.
+    """
+    details = error.details() if isinstance(error, (grpc.Call, grpc.aio.AioRpcError)) else None
+    return (details or "").startswith("Stream removed (GOAWAY received")
+
+
 def client_closed(message: str = _CLOSED_MESSAGE) -> PeersterError:
     """Returns the error for a call on a client that was closed before or during the call."""
     return PeersterError(grpc.StatusCode.CANCELLED, message, _CLIENT_CLOSED)

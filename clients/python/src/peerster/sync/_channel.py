@@ -27,7 +27,7 @@ from peerster.sync._grpc import (
 )
 from peerster.sync._interrupts import Wakeup, defer_interrupts
 from peerster.sync._reader import StreamReader
-from peerster.errors import PeersterError, describe_timeout, timed_out, to_rpc_error, translate_errors
+from peerster.errors import PeersterError, describe_timeout, is_unprocessed, timed_out, to_rpc_error, translate_errors
 from peerster.models import SentMessage
 from peerster.v1alpha.network_pb2 import CallResult, NetworkState
 
@@ -38,6 +38,8 @@ Metadata = tuple[tuple[str, str], ...]
 
 CALL_TIMEOUT_SECONDS = 30.0
 """Default timeout for a unary call and for the first response of a stream."""
+MAX_REPEATS = 20
+"""Limits the repeats of a call that the server has not processed. In a long queue, a call is refused several times."""
 WATCH_METADATA_KEY = "peerster-watch"
 """Ties a ListMessages or ListMembers call to a stream. See the overview in network.proto."""
 _WATCH_READY_TRAILER_KEY = "peerster-watch-ready"
@@ -165,7 +167,7 @@ def _call_directly[In, Out](
     with defer_interrupts():
         flush_loop()
         try:
-            response, trailers = invoke(method, request, metadata, timeout)
+            response, trailers = _repeat_if_unprocessed(partial(invoke, method, request, metadata, timeout))
         except grpc.RpcError as error:
             _report_state(getattr(error, "trailing_metadata", tuple)())
             raise
@@ -173,6 +175,16 @@ def _call_directly[In, Out](
             raise PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, _describe_timeout(request, timeout)) from None
         _report_state(trailers)
     return response, trailers
+
+
+def _repeat_if_unprocessed(invoke: Callable[[], Any]) -> Any:
+    for _ in range(MAX_REPEATS):
+        try:
+            return invoke()
+        except grpc.RpcError as error:
+            if not is_unprocessed(error):
+                raise
+    return invoke()
 
 
 def _describe_timeout(request: object, timeout: float | None) -> str:
@@ -247,8 +259,10 @@ class Stream[Out](Iterator[Out]):
         timeout: Seconds | None,
         arrival: Wakeup | None = None,
         monitor: ExitMonitor | None = None,
+        repeat: Callable[[], ResponseStream[Out]] | None = None,
     ) -> None:
-        self._rpc, self._monitor = rpc, monitor
+        self._rpc, self._monitor, self._arrival = rpc, monitor, arrival
+        self._repeats = [] if repeat is None else [repeat] * MAX_REPEATS
         self._reader: StreamReader[Out] = (
             cast(Any, rpc) if isinstance(rpc, TunneledCall) else StreamReader(rpc, self, arrival)
         )
@@ -270,7 +284,8 @@ class Stream[Out](Iterator[Out]):
             return cls(tunneled, timeout)
         with translate_errors(), defer_interrupts():
             call_if_sync(flush_loop)
-            return cls(method(request, metadata=metadata), timeout, arrival, find_monitor(method))
+            start = partial(method, request, metadata=metadata)
+            return cls(start(), timeout, arrival, find_monitor(method), start)
 
     def __next__(self) -> Out:
         """Skips heartbeats and kinds of response that this client does not know."""
@@ -296,10 +311,15 @@ class Stream[Out](Iterator[Out]):
                     return self._reader.next(deadline.remaining())
         except TimeoutError:
             raise timed_out(deadline) from None
-        except PeersterError:
+        except PeersterError as error:
             if self._closed:
                 raise StopIteration from None
-            raise
+            if not (self._repeats and is_unprocessed(error.__cause__)):
+                raise
+        with translate_errors(), defer_interrupts():
+            self._rpc = self._repeats.pop()()
+            self._reader = StreamReader(self._rpc, self, self._arrival)
+        return self.read(deadline)
 
     def finish(self) -> None:
         """Reads the end of a stream that has delivered its last response."""

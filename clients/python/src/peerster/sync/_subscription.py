@@ -13,10 +13,10 @@ import grpc
 from peerster._deadline import Deadline
 from peerster._exits import ExitMonitor, find_monitor
 from peerster._resume import MAX_BACKOFF_SECONDS, Backoff
-from peerster.sync._channel import CALL_TIMEOUT_SECONDS, WATCH_METADATA_KEY, ExitExplainer, Metadata
+from peerster.sync._channel import CALL_TIMEOUT_SECONDS, MAX_REPEATS, WATCH_METADATA_KEY, ExitExplainer, Metadata
 from peerster.sync._grpc import NodeStub, iterate_responses
 from peerster.sync._reader import StreamReader
-from peerster.errors import PeersterError, translate_errors
+from peerster.errors import PeersterError, is_unprocessed, translate_errors
 from peerster.v1.node_pb2 import WatchMembersRequest, WatchRumorsRequest
 
 RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
@@ -61,7 +61,7 @@ class Update(NamedTuple):
 
 
 class Subscription(StreamReader[Update]):
-    """Subscribes again after each transient error, with exponential backoff. The first attempt is not repeated.
+    """Subscribes again after each transient error, with exponential backoff. A failed first attempt ends the watch.
 
     In virtual time, it also waits for a call to ``replace``. Otherwise, real time would decide which best-effort
     messages and log resets a watch sees.
@@ -117,13 +117,16 @@ class Subscription(StreamReader[Update]):
 
     def _receive(self) -> None:
         self._client.subscriptions.add(self)
-        backoff, loss_count = Backoff(), 0
+        backoff, loss_count, repeats = Backoff(), 0, MAX_REPEATS
         while not self.is_closed:
             stream_id, self._trial, is_refused = uuid.uuid4().hex, Deadline(None), False
             try:
                 with ExitExplainer(self._client.monitor):
                     self._receive_stream(stream_id)
             except PeersterError as error:
+                if not self._has_subscribed and repeats and is_unprocessed(error.__cause__):
+                    repeats -= 1
+                    continue
                 if not self._has_subscribed or not (error.is_transient or error.reason == "TIMED_OUT"):
                     raise
                 is_refused = error.code is grpc.StatusCode.UNAVAILABLE and bool(error.reason)
