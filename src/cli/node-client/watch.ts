@@ -73,7 +73,7 @@ export const watchCommand = commanderCommand((io) =>
     .addOption(
       new Option(
         '--timeout <duration>',
-        'exit after this much real time, with status 1 if --count has not been reached',
+        'exit after this much real time, with status 1 if --count has not been reached or the node is unreachable at that time',
       )
         .argParser(parseTimeLimit)
         .overridable(),
@@ -86,7 +86,9 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
   const { count, timeout, address } = flags;
   const options = terminalWatchOptions('watch', flags, io);
   const deadline = timeout === undefined ? undefined : AbortSignal.timeout(Math.ceil(timeout * 1_000));
-  let [matchCount, hasSubscribed] = [0, false];
+  let matchCount = 0;
+  // Undefined while the watch is subscribed. Otherwise, empty output would not show that nothing was published.
+  let failure: string | undefined = `${address} did not answer within ${timeout} s`;
   await withNodeConnection(flags, async (node) => {
     const messages = node.watch({
       from: flags.fromBeginning ? 'beginning' : 'now',
@@ -95,8 +97,12 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       ...options,
       signal: AbortSignal.any([options.signal ?? [], deadline ?? []].flat()),
       onSubscribed: (isReconnect) => {
-        hasSubscribed = true;
+        failure = undefined;
         options.onSubscribed?.(isReconnect);
+      },
+      onDisconnected: (error) => {
+        failure = `the watch of ${flags.node ?? address} was interrupted, and did not resume within --timeout ${timeout} s`;
+        options.onDisconnected?.(error);
       },
     });
     const origins = new OriginFormatter();
@@ -107,7 +113,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       if (isAwaited && ++matchCount === count) break;
     }
   });
-  if (deadline?.aborted && !hasSubscribed) throw new Error(`${address} did not answer within ${timeout} s`);
+  if (deadline?.aborted && failure !== undefined && matchCount !== count) throw new Error(failure);
   if (count !== undefined && matchCount < count)
     throw new Error(`received ${matchCount} of ${count} messages${deadline?.aborted ? ` within ${timeout} s` : ''}`);
 }

@@ -117,6 +117,31 @@ describe('peerster watch', () => {
     expect([await exit, io.stderr.trim().split('\n').at(-1)]).toEqual([status, expect.stringContaining(lastLine)]);
   });
 
+  test.each([
+    { engine: 'local', isRestarted: false, status: 1, lastLine: 'did not resume within --timeout 60 s' },
+    { engine: 'emulated', isRestarted: false, status: 1, lastLine: 'did not resume within --timeout 60 s' },
+    { engine: 'emulated', isRestarted: true, status: 0, lastLine: 'reconnected' },
+  ] as const)(
+    'watch --timeout exits with status $status after a crash ($engine, restarted: $isRestarted)',
+    async ({ engine, isRestarted, status, lastLine }) => {
+      const name = `${engine}-${status}`;
+      await using crashing = await Network.open(server.address, name, { engine, topology: 'line', nodes: 1 });
+      const deadline = new AbortController();
+      vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(deadline.signal);
+      onTestFinished(() => void vi.restoreAllMocks());
+      const io = new FakeIo({ PEERSTER_ADDRESS: server.address });
+      const awaitLine = (part: string) =>
+        expect.poll(() => io.stderr, { interval: 5, timeout: 30_000 }).toContain(part);
+      const exit = main(['watch', '--network', name, '--node', 'n1', '--timeout', '1min'], io);
+      await awaitLine('watching');
+      await crashing.kill('n1');
+      await awaitLine('connection lost');
+      if (isRestarted) await crashing.restart('n1').then(() => awaitLine('reconnected'));
+      deadline.abort();
+      expect([await exit, io.stderr.trim().split('\n').at(-1)]).toEqual([status, expect.stringContaining(lastLine)]);
+    },
+  );
+
   test('watch --timeout fails if the node never answers', async () => {
     const { status, io } = await watch(await frozenAddress(), '--timeout', '1ms');
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('did not answer within 0.001 s')]);
