@@ -8,7 +8,7 @@
 
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
-import { parseUiAddress, readCredentials } from './connection/options.js';
+import { DEFAULT_SERVER_ADDRESS, parseUiAddress, readCredentials } from './connection/options.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
 import { commanderCommand } from './parser/commander-command.js';
@@ -176,8 +176,8 @@ async function fetchServerNames(
   { env }: Io,
 ): Promise<readonly string[]> {
   const valueOf = (option: string, variable: string) => optionValues.get(option) ?? readEnvVar(env, variable);
-  const address: unknown = valueOf('--address', 'PEERSTER_ADDRESS') ?? parser.findOption('--address')?.defaultValue;
-  if (typeof address !== 'string') return [];
+  if (parser.findOption('--address') === undefined) return [];
+  const address = valueOf('--address', 'PEERSTER_ADDRESS') ?? DEFAULT_SERVER_ADDRESS;
   const { connectToServer } = await import('../../clients/typescript/src/connect.js');
   const options = { signal: AbortSignal.timeout(SERVER_TIMEOUT_MS) };
   const credentials = {

@@ -7,7 +7,13 @@ import { Node } from '../../../clients/typescript/src/node.js';
 import type { WatchOptions } from '../../../clients/typescript/src/watch.js';
 import type { Io } from '../io.js';
 import { ConnectionOption, Parser } from '../parser/declarations.js';
-import { addCredentialOptions, addressOption, type CredentialFlags, readCredentials } from './options.js';
+import {
+  addCredentialOptions,
+  addressOption,
+  type CredentialFlags,
+  DEFAULT_SERVER_ADDRESS,
+  readCredentials,
+} from './options.js';
 import { describeUnanswered, isUnanswered } from './unanswered-call.js';
 
 /** The options that identify a node: its address and, on a network server, its name and network. */
@@ -22,9 +28,9 @@ export interface NodeClientFlags extends ConnectionFlags {
 }
 
 export function networkOption(): ConnectionOption {
-  return new ConnectionOption('--network <network>', 'network to select if the server has more than one').completes(
-    'networks',
-  );
+  return new ConnectionOption('--network <network>', 'network to select if the server has more than one')
+    .changesDefault('address', DEFAULT_SERVER_ADDRESS)
+    .completes('networks');
 }
 
 /** Without --node, the call would go to whichever node has the address. */
@@ -44,9 +50,12 @@ export function nodeClientParser(
     .description(description)
     .addOption(addressOption("address of the node's gRPC API", 10_000))
     .addOption(
-      new ConnectionOption('--node <node>', 'node to select if --address points to a network server').completes(
-        'nodes',
-      ),
+      new ConnectionOption(
+        '--node <node>',
+        `node to select on a network server, whose --address defaults to ${DEFAULT_SERVER_ADDRESS}`,
+      )
+        .changesDefault('address', DEFAULT_SERVER_ADDRESS)
+        .completes('nodes'),
     )
     .addOption(network);
   return addCredentialOptions(parser).addHelpText(
@@ -72,6 +81,27 @@ export async function withNodeConnection<T>(flags: ConnectionFlags, call: (node:
     throw error instanceof PeersterError ? new Error(describeFailure(error, flags), { cause: error }) : error;
   } finally {
     await node?.close();
+  }
+}
+
+/**
+ * Returns the hint for an empty list on a network's node if messages are waiting for the network's clock. Sending another
+ * message would not help then.
+ */
+export async function findPausedClockHint(flags: ConnectionFlags, items: string): Promise<string | undefined> {
+  if (flags.node === undefined) return undefined;
+  const { connectToServer } = await import('../../../clients/typescript/src/connect.js');
+  const server = connectToServer(flags.address, await readCredentials(flags));
+  const request = { network: flags.network ?? '' };
+  try {
+    const { network } = await server.networks.getNetwork(request);
+    if (network?.speed !== 0 || (await server.networks.explain(request)).converged) return undefined;
+    return `no ${items} yet; the network's clock is paused and messages are undelivered, so run "peerster network run-until converged"`;
+  } catch (error) {
+    if (error instanceof PeersterError) return undefined; // The list is valid even if the server refuses these calls.
+    throw error;
+  } finally {
+    await server.close();
   }
 }
 

@@ -39,6 +39,9 @@ export async function readCredentials({ tls = '', tokenFile = '' }: CredentialFl
   return { tls, token: readToken(tokenFile) };
 }
 
+/** The address of `peerster network serve` with its default port. */
+export const DEFAULT_SERVER_ADDRESS = '127.0.0.1:10100';
+
 /** The options with which servers set the address of their API. Commands that call a server take --address instead. */
 const ADDRESS_SYNONYMS = /^--?(ui-?)?(port|addr|host)$/i;
 

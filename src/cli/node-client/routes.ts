@@ -2,6 +2,7 @@
 
 import { Route } from '../../gen/peerster/v1/node.js';
 import {
+  findPausedClockHint,
   JSON_OPTION,
   type NodeClientFlags,
   nodeClientParser,
@@ -30,6 +31,7 @@ async function listRoutes({ json, ...to }: NodeClientFlags, io: Io): Promise<voi
     nextHop,
     rumorId === 0 ? '-' : String(rumorId),
   ]);
-  if (json) io.out(routes.map((route) => formatJsonMessage(Route, route)).join(''));
-  else await printList(['DESTINATION', 'NEXT HOP', 'RUMOR ID'], rows, NO_ROUTES_HINT, io);
+  if (json) return io.out(routes.map((route) => formatJsonMessage(Route, route)).join(''));
+  const hint = rows.length === 0 ? await findPausedClockHint(to, 'routes') : undefined;
+  await printList(['DESTINATION', 'NEXT HOP', 'RUMOR ID'], rows, hint ?? NO_ROUTES_HINT, io);
 }

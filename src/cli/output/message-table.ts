@@ -23,12 +23,12 @@ const STATUS_LABELS: Partial<Record<SendStatus, string>> = {
  * headings are repeated only at those points.
  *
  * @param isPrivate Whether all messages are private. Those have a destination instead of an ID.
- * @param emptyHint Printed to standard error if there are no messages, so that scripts receive empty output.
+ * @param findEmptyHint Returns the line for standard error if there are no messages. Scripts then receive empty output.
  */
 export async function printMessageTable(
   messages: AsyncIterable<NodeMessage>,
   isPrivate: boolean,
-  emptyHint: string,
+  findEmptyHint: () => Promise<string>,
   io: Pick<Io, 'out' | 'err' | 'onFlushed'>,
 ): Promise<void> {
   const origins = new OriginFormatter();
@@ -68,7 +68,7 @@ export async function printMessageTable(
     io.out(table.format(rows));
     await flushOutput(io);
   }
-  if (table === undefined) io.err(`${isTruncated ? 'no messages remain' : emptyHint}\n`);
+  if (table === undefined) io.err(`${isTruncated ? 'no messages remain' : await findEmptyHint()}\n`);
 }
 
 async function* toBatches(messages: AsyncIterable<NodeMessage>): AsyncGenerator<NodeMessage[]> {

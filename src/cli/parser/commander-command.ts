@@ -56,7 +56,18 @@ export function adaptParser(parser: Parser, io: Io): Parser {
     readEnvironment(command, io);
     checkConflicts(command);
     checkRequiredOptions(command);
+    changeDefaults(command);
   });
+}
+
+/** Applies `Option.changesDefault`. */
+function changeDefaults(command: Parser): void {
+  for (const option of command.options) {
+    const { changedDefault } = option.rules;
+    if (changedDefault === undefined || command.valueOfOption(option) === undefined) continue;
+    if (command.getOptionValueSource(changedDefault.option) === 'default')
+      command.setOptionValueWithSource(changedDefault.option, changedDefault.value, 'default');
+  }
 }
 
 function listCommandTree(parser: Parser): Parser[] {

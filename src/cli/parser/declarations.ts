@@ -16,6 +16,7 @@ interface OptionRules {
   excludes: readonly string[];
   compatibleWith?: string;
   requires?: { readonly option: string; readonly message: string };
+  changedDefault?: { readonly option: string; readonly value: string };
   setsOptions?: boolean;
   /** The name of the environment variable if it differs from the usual name, or false if the option has none. */
   variable?: string | false;
@@ -87,6 +88,15 @@ export class Option extends BaseOption {
   /** Refuses this option on the command line, with `message`, unless the other option has a value. */
   requires(option: string, message: string): this {
     return this.declare({ requires: { option, message } });
+  }
+
+  /**
+   * Gives another option a different default if this option has a value, also from its environment variable.
+   *
+   * @param option The key of the other option among the parsed flags, such as `address`.
+   */
+  changesDefault(option: string, value: string): this {
+    return this.declare({ changedDefault: { option, value } });
   }
 
   /** Declares that a value such as `seed=7` sets the same thing as the option of that name, here `--seed 7`. */

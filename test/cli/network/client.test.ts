@@ -247,6 +247,25 @@ describe('network server commands', () => {
     expect((await run('files', '--node', 'n2')).stdout).toMatch(/^film .* \d+ of 100 /m);
   });
 
+  test.each(['messages', 'routes'])(
+    '%s advises running a paused network that has a message in flight',
+    async (command) => {
+      await outputOf('create', '--topology', 'line', '--nodes', '2');
+      await publish('hello', 'n1');
+      expect(await run(command, '--node', 'n2')).toEqual({
+        status: 0,
+        stdout: '',
+        stderr: expect.stringMatching(/^no \w+ yet; .* run "peerster network run-until converged"\n$/),
+      });
+      await outputOf('run-until', 'converged');
+      expect(await run(command, '--node', 'n2')).toEqual({
+        status: 0,
+        stdout: expect.stringContaining('n1'),
+        stderr: '',
+      });
+    },
+  );
+
   test('list commands print a hint to standard error for an empty list, except with --json', async () => {
     await outputOf('create', '--topology', 'line', '--nodes', '2');
     const at = ['--node', 'n1'];

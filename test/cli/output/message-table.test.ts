@@ -20,7 +20,7 @@ async function print(entries: readonly Partial<NodeMessage>[]) {
       yield NodeMessage.fromPartial({ offset: index + 1, origin: 'ann', id: index + 1, text: 'hi', ...entry });
     }
   }
-  await printMessageTable(messages(), false, 'no messages yet', io);
+  await printMessageTable(messages(), false, async () => 'no messages yet', io);
   return { lines: io.stdout.replaceAll(LARGE_TEXT, 'LARGE').split('\n').slice(0, -1), stderr: io.stderr, maxHeld };
 }
 
