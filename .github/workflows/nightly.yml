@@ -18,7 +18,7 @@ jobs:
     outputs:
       checks: ${{ steps.list.outputs.checks }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: List the checks
@@ -46,7 +46,7 @@ jobs:
       CHECK: ${{ matrix.check }}
       ARGS: ${{ matrix.args }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
           # The upgrade check builds the last release. A depth of 0 fetches the whole history.

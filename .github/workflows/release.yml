@@ -27,7 +27,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 75
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check the tag and the configuration
@@ -63,7 +63,7 @@ jobs:
           done
           [ "$(docker inspect --format '{{.State.Health.Status}}' node)" = healthy ]
           docker save --output release/image.tar peerster
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: |
@@ -82,11 +82,11 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
           package-manager-cache: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
       # The registry rejects provenance unless the manifest names the repository that runs this workflow.
@@ -106,7 +106,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: mkdir dist && mv ./*.whl ./*.tar.gz dist/
@@ -121,7 +121,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       # The push fails if a tag already points to another commit, because a published Go version must never change.
       - name: Push one tag per module
         run: |
@@ -137,7 +137,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - name: Push the tested image

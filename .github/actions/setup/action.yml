@@ -12,17 +12,18 @@ inputs:
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v5
+    - uses: actions/setup-node@v7
       with:
         node-version: ${{ inputs.node-version }}
+        check-latest: true # The runner's cached release may be older than the minimum in package.json.
         cache: ${{ inputs.cache == 'true' && 'npm' || '' }}
         package-manager-cache: false
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with:
         go-version: stable
         cache: ${{ inputs.cache }}
         cache-dependency-path: "**/go.sum"
-    - uses: actions/setup-python@v6
+    - uses: actions/setup-python@v7
       with:
         python-version-file: .python-version
     - name: Install system packages
