@@ -7,7 +7,7 @@ programs:
   directory: .
   inPlace: true # Reuse Cargo's build output across runs.
   build:
-    - command -v cargo || { echo "this example requires Rust 1.88 or later; install it from https://rustup.rs"; exit 1; }
+    - command -v cargo || { echo "this example requires Rust 1.100 or later; install it from https://rustup.rs"; exit 1; }
     - cargo build --release
   node: ./target/release/foca-node {gossip} {name} {seed} {peers}
   interface: stdio
