@@ -155,7 +155,7 @@ docs-packages: need-node
 	@node scripts/build/install.mjs run docs
 
 need-node:
-	@command -v node >/dev/null 2>&1 || { echo "Peerster requires Node.js 26.7 or later, but 'node' is not on the PATH." >&2; exit 1; }
+	@command -v node >/dev/null 2>&1 || { echo "Peerster requires Node.js 26.15 or later, but 'node' is not on the PATH." >&2; exit 1; }
 	@node scripts/build/check-node.mjs
 	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, but 'npm' is not on the PATH." >&2; exit 1; }
 

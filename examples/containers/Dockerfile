@@ -1,4 +1,4 @@
-# Image for a single node. BASE can be any image that has Node.js 26.7 or later on its PATH.
+# Image for a single node. BASE can be any image that has a supported Node.js on its PATH.
 # Run `make build`, then run this command in the repository root:
 #
 #   docker build --file examples/containers/Dockerfile --tag peerster .

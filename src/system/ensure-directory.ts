@@ -1,20 +1,9 @@
 import { accessSync, closeSync, existsSync, fsyncSync, mkdirSync, openSync, readdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/**
- * Creates a directory and any missing parents. File system errors propagate to the caller.
- *
- * This function replaces the `recursive` option of `mkdirSync`, which loops forever if the parent exists but does not
- * allow new directories, as in /proc. Node.js 26.7 has this fault, and Node.js 26.15 does not.
- */
+/** Creates a directory and any missing parents. File system errors propagate to the caller. */
 export function ensureDirectory(path: string, mode = 0o777): void {
-  const error = makeDirectory(path, mode);
-  if (error === undefined) return;
-  if (error.code !== 'ENOENT') throw error;
-  if (!existsSync(dirname(path))) ensureDirectory(dirname(path), mode);
-  // Retry even if the parent exists, because another process may have just created it.
-  const retryError = makeDirectory(path, mode);
-  if (retryError !== undefined) throw retryError;
+  mkdirSync(path, { recursive: true, mode });
 }
 
 /** Like `ensureDirectory`, but the new directories also survive a power failure. */
@@ -46,16 +35,6 @@ export function syncDirectoryIfSupported(directory: string): void {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== 'EACCES' && code !== 'EINVAL') throw error;
-  }
-}
-
-/** Creates one directory. Returns the error if the directory still does not exist afterward. */
-function makeDirectory(path: string, mode: number): NodeJS.ErrnoException | undefined {
-  try {
-    mkdirSync(path, { mode });
-    return undefined;
-  } catch (error) {
-    return isDirectory(path) ? undefined : (error as NodeJS.ErrnoException);
   }
 }
 

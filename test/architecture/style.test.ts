@@ -46,10 +46,6 @@ describe('coding conventions', () => {
     expect(SOURCES.filter(({ text }) => /\b(TODO|FIXME|XXX)\b/.test(text)).map(({ path }) => path)).toEqual([]);
   });
 
-  test('source files use ensureDirectory instead of recursive mkdir, which can hang on some file systems', () => {
-    expect(findMatches(SOURCES, /\bmkdir(Sync)?\([^;]*recursive/g)).toEqual([]);
-  });
-
   test('every relative import has a .js extension', () => {
     expect(
       SOURCES.flatMap(({ path, text }) =>

@@ -86,46 +86,39 @@ function describeFailure(server: TestProcess): string {
   return `${server.stderr.slice(-4_000)}\nreplay with: ${replay}`;
 }
 
-/** On a busy machine, Node.js 26.7 itself sometimes aborts at its exit after fuzzed TLS connections. 26.15 does not. */
-const retry = process.version.startsWith('v26.7.') ? 2 : 0;
+test.each(CASES)('%s (%s) serves an authorized client after fuzzed connections', async (name, security, start) => {
+  const access = {
+    tls: security.includes('TLS') ? newDirectory() : undefined,
+    tokenFile: security.includes('tokens') ? makeTokenFile(TOKEN) : undefined,
+  };
+  const server = await start(access);
+  const ready: ReadyMessage & { readonly address?: string } = await server.ready();
+  const address = ready.address ?? ready.uiAddress;
+  const runClient = async (...argv: string[]): Promise<string> => {
+    const client = programs.startLocally(...argv, `--address=${address}`, ...toFlags(access));
+    return (await client.exited) === 0 ? 'served' : client.stderr;
+  };
+  const isNetwork = ready.address !== undefined;
+  const firstCall = isNetwork ? ['network', 'create', '--topology=ring', '--nodes=3'] : ['send', 'first'];
+  expect(await runClient(...firstCall)).toBe('served');
 
-test.each(CASES)(
-  '%s (%s) serves an authorized client after fuzzed connections',
-  { retry },
-  async (name, security, start) => {
-    const access = {
-      tls: security.includes('TLS') ? newDirectory() : undefined,
-      tokenFile: security.includes('tokens') ? makeTokenFile(TOKEN) : undefined,
-    };
-    const server = await start(access);
-    const ready: ReadyMessage & { readonly address?: string } = await server.ready();
-    const address = ready.address ?? ready.uiAddress;
-    const runClient = async (...argv: string[]): Promise<string> => {
-      const client = programs.startLocally(...argv, `--address=${address}`, ...toFlags(access));
-      return (await client.exited) === 0 ? 'served' : client.stderr;
-    };
-    const isNetwork = ready.address !== undefined;
-    const firstCall = isNetwork ? ['network', 'create', '--topology=ring', '--nodes=3'] : ['send', 'first'];
-    expect(await runClient(...firstCall)).toBe('served');
+  const target: FuzzTarget = {
+    grpcPort: portOf(`http://${address}`) as number,
+    webPort: portOf(ready.webUrl),
+    metricsPort: portOf(ready.metricsUrl),
+    token: TOKEN,
+    tlsContexts: access.tls === undefined ? [] : createTlsContexts(access.tls),
+  };
+  await fuzzConnections(target, Math.ceil(CONNECTIONS / CASES.length), new Random(SEED).fork(name + security));
 
-    const target: FuzzTarget = {
-      grpcPort: portOf(`http://${address}`) as number,
-      webPort: portOf(ready.webUrl),
-      metricsPort: portOf(ready.metricsUrl),
-      token: TOKEN,
-      tlsContexts: access.tls === undefined ? [] : createTlsContexts(access.tls),
-    };
-    await fuzzConnections(target, Math.ceil(CONNECTIONS / CASES.length), new Random(SEED).fork(name + security));
-
-    const client = await runClient(...(isNetwork ? ['network', 'list'] : ['send', 'hello']));
-    const status = await server.stop();
-    const hint = describeFailure(server);
-    expect({ client, status }, hint).toEqual({ client: 'served', status: 0 });
-    // The server survives an exception on a connection, but the exception is still a bug.
-    expect(server.stderr, hint).not.toMatch(/internal error|Warning/);
-    expect(server.errorLines.length, hint).toBeLessThan(30);
-  },
-);
+  const client = await runClient(...(isNetwork ? ['network', 'list'] : ['send', 'hello']));
+  const status = await server.stop();
+  const hint = describeFailure(server);
+  expect({ client, status }, hint).toEqual({ client: 'served', status: 0 });
+  // The server survives an exception on a connection, but the exception is still a bug.
+  expect(server.stderr, hint).not.toMatch(/internal error|Warning/);
+  expect(server.errorLines.length, hint).toBeLessThan(30);
+});
 
 // Guards against a return of nodejs/node#64113 and #64850, with which about one of these connections in 1,000 crashes.
 test('thousands of fuzzed HTTP/2 connections do not corrupt the heap of one node', async () => {

@@ -67,11 +67,12 @@ test('a node runs without the main bundle', async () => {
 test.for([
   ['18.20.8', 1],
   ['24.24.0', 1],
-  ['26.6.1', 1],
-  ['26.7.0', 0],
+  ['26.7.0', 1],
+  ['26.14.1', 1],
+  ['26.15.0', 0],
   ['27.0.0', 0],
 ] as const)('with Node.js %s, the launcher exits with status %i', ([version, expected]) => {
   const script = `Object.defineProperty(process.versions, 'node', { value: '${version}' }); require(process.argv[1]);`;
   const { status, stderr } = spawnSync(process.execPath, ['-e', script, PROGRAM, '--version'], { encoding: 'utf8' });
-  expect([status, stderr.includes('requires Node.js 26.7 or later')]).toEqual([expected, expected === 1]);
+  expect([status, stderr.includes('requires Node.js 26.15 or later')]).toEqual([expected, expected === 1]);
 });

@@ -148,7 +148,7 @@ func checkVersion(ctx context.Context, path, version string) error {
 	output, err := command.Output()
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return fmt.Errorf("%s requires Node.js 26.7 or later, but node is not on the PATH", path)
+		return fmt.Errorf("%s requires Node.js 26.15 or later, but node is not on the PATH", path)
 	case err != nil:
 		return fmt.Errorf("%s --version failed: %w", path, errors.Join(err, ctx.Err(), outputError(stderr.String())))
 	}
@@ -181,7 +181,7 @@ func installInstructions(goos, version string) string {
 	}
 	return fmt.Sprintf(`To install Peerster %[1]s, run this command in your module's directory. Replace URL with Peerster's Git URL:
     npm install --prefix . git+URL
-If you do not have Node.js 26.7 or later, install the release's wheel instead, which can supply Node.js:
+If you do not have Node.js 26.15 or later, install the release's wheel instead, which can supply Node.js:
     %[2]s -m venv .venv
     %[3]s install "/path/to/peerster-%[1]s-py3-none-any.whl[node]"
 If you have a clone of Peerster, run "npm run build" in it and set %[4]s to the path of its dist/peerster.cjs.`,

@@ -119,7 +119,7 @@ func TestFindDoesNotFallBackFromConfiguredProgram(t *testing.T) {
 	t.Setenv(programVariable, install(t, root, "old", "echo 1.0.0"))
 	_ = expectError(t, `has version "1.0.0"`, "Correct PEERSTER_PROGRAM")
 	t.Setenv(programVariable, install(t, root, "peerster.cjs", ""))
-	_ = expectError(t, "requires Node.js 26.7 or later")
+	_ = expectError(t, "requires Node.js 26.15 or later")
 }
 
 func TestFindSupportsWindowsLayouts(t *testing.T) {

@@ -83,8 +83,8 @@ export function formatReplayCommand(
     : { PEERSTER_TEST_SEED: fixedSeed, PEERSTER_DEFAULT_SEED: baseSeed, PEERSTER_TEST_RUNS: runs };
   const names = [hasOneSeed && runs > 1 ? task.name.replace(RUN_SUFFIX, '') : task.name];
   for (let { suite } = task; suite !== undefined; suite = suite.suite) names.unshift(suite.name);
-  // For the option -t, Vitest 5 joins the names with " > ", and earlier versions join them with a space.
-  const pattern = `^${names.map((name) => name.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join(' (> )?')}$`;
+  // For the option -t, Vitest joins the names with " > ".
+  const pattern = `^${names.map((name) => name.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join(' > ')}$`;
   const { PEERSTER_PROGRAM: program, PEERSTER_FAULTS: faults } = process.env;
   const environment = {
     ...(program && { PEERSTER_PROGRAM: program }),

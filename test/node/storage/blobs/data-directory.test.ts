@@ -147,8 +147,8 @@ test('ensureDirectory follows a link to a directory, and rejects dangling links 
   symlinkSync(join(root, 'nowhere'), join(root, 'dangling'));
   writeFileSync(join(root, 'file'), '');
   for (const [path, code] of [
-    ['dangling', 'EEXIST'],
-    ['dangling/in-it', 'EEXIST'],
+    ['dangling', 'ENOENT'],
+    ['dangling/in-it', 'ENOENT'],
     ['file', 'EEXIST'],
     ['file/in-it', 'ENOTDIR'],
   ] as const)
@@ -160,6 +160,6 @@ test(
   requires('linux'),
   () => {
     for (const path of ['/proc/grades', '/proc/grades/of/2026'])
-      expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
+      expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades/);
   },
 );
