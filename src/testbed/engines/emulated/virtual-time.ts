@@ -79,6 +79,7 @@ export class VirtualTime implements Time {
   private actionCount = 0;
   /** Number of calls to `scheduleSlice`, which approximates the number of commands. */
   private commandCount = 0;
+  /** Whether a slice is scheduled or in progress. */
   private isRunning = false;
   private end: { readonly reason: Error } | undefined;
   private pace: { readonly speed: number; readonly since: number; readonly from: number } | undefined;
@@ -215,16 +216,16 @@ export class VirtualTime implements Time {
   }
 
   private readonly runSlice = (): void => {
-    this.isRunning = false;
-    if (!this.shouldAdvance) return;
     try {
-      if (!this.advance()) return;
+      // `isRunning` stays true during the slice. Otherwise, each action that issues a command would schedule a further
+      // chain of slices, and one iteration of the event loop would take ever longer.
+      this.isRunning = this.shouldAdvance && this.advance();
     } catch (error) {
       this.stop(error as Error);
       this.onError(error);
       return;
     }
-    this.isRunning = true;
+    if (!this.isRunning) return;
     const sleep = this.pace === undefined ? 0 : Math.min(MAX_SLEEP_MS, (this.now + 1 - this.target) / this.pace.speed);
     if (this.hasDeferredActions && this.actionCount <= ACTIONS_PER_SLICE) return this.loop.afterPromises(this.runSlice);
     this.actionCount = 0;

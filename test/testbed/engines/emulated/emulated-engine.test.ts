@@ -125,6 +125,30 @@ test('the emulator processes fewer events per batch if the network has stdio nod
   expect(eventLimits).toEqual([200]);
 });
 
+test('the clock schedules one slice at a time, even if its actions issue commands', async () => {
+  let [scheduled, mostScheduled] = [0, 0];
+  const soon = (act: () => void): void => {
+    mostScheduled = Math.max(mostScheduled, ++scheduled);
+    EVENT_LOOP.soon(() => {
+      scheduled--;
+      act();
+    });
+  };
+  const simulation = {
+    now: 0,
+    work: 0,
+    isIdle: false,
+    isDue: false,
+    isInterrupted: false,
+    hasPrograms: false,
+    runUntil: (_condition: () => boolean, ms: number): boolean => (simulation.now += ms) < 0,
+  };
+  const time = new VirtualTime(simulation, { ...EVENT_LOOP, soon }, () => {});
+  for (let at = 1; at <= 20; at++) time.at(at, () => time.scheduleSlice());
+  await time.until(() => false, 30);
+  expect([time.now, mostScheduled]).toEqual([30, 1]);
+});
+
 test('cutting a link drops packets in flight, even if the link is restored before they would arrive', async () => {
   const network = open();
   await network.publish(0, 'hello');
