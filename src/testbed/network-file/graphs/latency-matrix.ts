@@ -215,7 +215,7 @@ function checkNames(names: readonly string[], rowAt: (index: number) => TextRow)
 
 /**
  * Returns the column names, spelled as the matching rows are if they differ only in letter case or punctuation. Throws
- * INVALID_REQUEST if no name matches, or if a row and a column summarize the others.
+ * INVALID_REQUEST if no name matches, or if a row or a column summarizes the others.
  */
 function matchNames(columnNames: readonly string[], rowNames: readonly string[]): readonly string[] {
   const [withRow, withColumn] = [new Set(rowNames), new Set(columnNames)];
@@ -224,12 +224,12 @@ function matchNames(columnNames: readonly string[], rowNames: readonly string[])
   const names = columnNames.map((name) => (withRow.has(name) ? name : (unmatched.get(simplify(name)) ?? name)));
   if (!names.some((name) => withRow.has(name)))
     throw invalidRequest('no row has the name of a column; rows and columns are matched by name');
-  // A pivot table has its totals in both directions, so their names have both a row and a column.
-  const summary = names.find(
-    (name) => withRow.has(name) && /^(?:(?:grand )?total|all|sum|mean|average|avg|median)$/i.test(name),
+  // A pivot table has its totals in both directions, and a footer only in one.
+  const summary = [...rowNames, ...names].find((name) =>
+    /^(?:(?:grand )?total|all|sum|mean|average|avg|median)$/i.test(name),
   );
   if (summary !== undefined)
-    throw invalidRequest(`${quoteInput(summary)} is not a node; remove its row and its column`);
+    throw invalidRequest(`${quoteInput(summary)} is not a node; remove each row and column with that name`);
   return names;
 }
 
