@@ -14,6 +14,12 @@ export function formatValue(value: number, unit = ''): string {
   return unit === '%' ? formatPercent(value / 100) : `${formatNumber(value)}${unit}`;
 }
 
+/** Returns the unit of a time axis that ends at `maxMs`, and the milliseconds per unit. */
+export function chooseTimeUnit(maxMs: number): readonly [unit: string, ms: number] {
+  if (maxMs >= 3_600_000) return ['h', 3_600_000];
+  return maxMs >= 60_000 ? ['min', 60_000] : ['ms', 1];
+}
+
 /** Formats a pixel coordinate with at most one decimal place. */
 export function formatCoordinate(value: number): string {
   return String(Math.round(value * 10) / 10);

@@ -34,6 +34,13 @@ describe('coverageChart', () => {
     expect(textsOf(coverageChart([curve], 100), 'title')).toEqual(['lower bound 100 ms']);
     expect(textsOf(coverageChart([curve], 1_100), 'title')).toEqual([]);
   });
+
+  test('coverageChart shows delays of hours in hours', () => {
+    const chart = coverageChart([{ times: [0, 50 * 3_600_000], mean: [0, 1] }], 10 * 3_600_000);
+    expect(textsOf(chart, 'text')).toEqual(
+      expect.arrayContaining([expect.stringContaining('h since publication'), '40', 'lower bound 10 h 0 min']),
+    );
+  });
 });
 
 /** Renders one series of medians. Numeric parameter values produce a numeric axis. */

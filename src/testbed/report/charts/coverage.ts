@@ -1,6 +1,7 @@
 // Charts of values over time: delivery coverage, and the custom metrics that a strategy records.
 import * as Plot from '@observablehq/plot';
-import { formatNumber, formatPercent } from '../../../text/format.js';
+import { formatElapsed, formatNumber, formatPercent } from '../../../text/format.js';
+import { chooseTimeUnit } from '../format.js';
 import { valueAxis } from './axes.js';
 import { CARD_SIZE, renderChart } from './plot.js';
 import { color, seriesStyle } from './theme.js';
@@ -29,11 +30,12 @@ export function coverageChart(
   size: Plot.PlotOptions = {},
 ): string {
   const end = curves[0]?.times.at(-1) || 1;
+  const [unit, msPerUnit] = chooseTimeUnit(end);
   const bounds = lowerBound >= 0 && lowerBound <= end ? [lowerBound] : [];
-  const bound = { x: bounds, title: () => `lower bound ${formatNumber(lowerBound)} ms` };
+  const bound = { x: bounds, title: () => `lower bound ${formatElapsed(lowerBound)}` };
   return renderChart(`Delivery coverage over time${curves.length > 1 ? ', by strategy' : ''}`, {
     ...size,
-    x: { label: 'ms since publication', domain: [0, end] },
+    x: { label: `${unit} since publication`, domain: [0, end / msPerUnit], transform: (ms: number) => ms / msPerUnit },
     y: { label: 'delivered', domain: [0, 1], ticks: 5, tickFormat: formatPercent },
     marks: [
       curves.map(bandMark),
@@ -55,9 +57,16 @@ export function coverageChart(
 
 /** Renders a custom metric over the duration of a run. */
 export function customMetricChart(name: string, curve: CoverageCurve): string {
+  const end = curve.times.at(-1) || 1;
+  const [unit, msPerUnit] = end < 600_000 ? ['s', 1_000] : chooseTimeUnit(end);
   return renderChart(`${name} over time`, {
     ...CARD_SIZE,
-    x: { label: 's', domain: [0, curve.times.at(-1) || 1], tickFormat: (ms: number) => formatNumber(ms / 1_000) },
+    x: {
+      label: unit,
+      domain: [0, end / msPerUnit],
+      transform: (ms: number) => ms / msPerUnit,
+      tickFormat: formatNumber,
+    },
     y: valueAxis(name, curve.mean, [...(curve.low ?? []), ...(curve.high ?? [])]),
     marks: [bandMark(curve, 0), curveMark(curve, 0)],
   });

@@ -10,7 +10,7 @@ import {
 } from 'd3-force';
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
 import { escapeMarkup } from '../../../text/escape.js';
-import { formatNumber } from '../../../text/format.js';
+import { formatElapsed } from '../../../text/format.js';
 import { formatCoordinate, wrapInSvg } from '../format.js';
 import { LabelPlacer, labelPositionsAround } from './labels.js';
 
@@ -116,7 +116,7 @@ function toDot({ data, depth, x: angle, y: distance }: TreePoint, last: number):
   const words =
     data.from === undefined
       ? `${data.node}: origin`
-      : `${data.node}: received from ${data.from} after ${formatNumber(data.at)} ms, hop ${depth}`;
+      : `${data.node}: received from ${data.from} after ${formatElapsed(data.at)}, hop ${depth}`;
   const look = `class="${depth === 0 ? 'source' : 'node'}" style="--age:${formatCoordinate((1 - data.at / last) * 100)}%"`;
   const [x, y] = [distance * Math.sin(angle), -distance * Math.cos(angle)];
   return { name: data.node, x, y, radius: depth === 0 ? 6 : 3.5, attributes: look, tooltip: words };
@@ -148,7 +148,7 @@ export function renderNetworkMap(nodes: readonly MapVertex[], links: readonly (r
     `${formatCoordinate(placed[at]?.x ?? 0)},${formatCoordinate(placed[at]?.y ?? 0)}`;
   const lines = links.map(([a, b]) => `M${place(a)}L${place(b)}`).join('');
   const dots = placed.map(({ name, reached, x = 0, y = 0 }): Dot => {
-    const words = reached === undefined ? `${name}: not reached` : `${name}: reached after ${formatNumber(reached)} ms`;
+    const words = reached === undefined ? `${name}: not reached` : `${name}: reached after ${formatElapsed(reached)}`;
     const look =
       reached === undefined
         ? 'class="missed"'

@@ -102,7 +102,7 @@ function listKeyFigures({ runs, scenario }: StrategyRuns): KeyFigure[] {
     [
       publishesFiles(scenario) ? 'Files' : 'Messages',
       format('rumors'),
-      `in a run of ${formatValue(median('durationMs') / 1_000, ' s')}`,
+      `in a run of ${median('durationMs') < 60_000 ? formatValue(median('durationMs') / 1_000, ' s') : format('durationMs')}`,
     ],
   ];
   if (median('rumors') > 0)

@@ -4,7 +4,7 @@
 // faults for a lane each, all faults of one kind share a lane, and a table lists their times.
 
 import { escapeMarkup } from '../../../text/escape.js';
-import { formatCount, formatNumber } from '../../../text/format.js';
+import { formatCount, formatElapsed, formatNumber } from '../../../text/format.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import {
   type Disruption,
@@ -102,12 +102,15 @@ export function publishesFiles({ workload }: Scenario): boolean {
   return workload.length > 0 && workload.every(({ files }) => files === true);
 }
 
+const HOUR_MS = 3_600_000;
+
 /** Converts times in milliseconds to horizontal positions in a lane. */
 class TimeAxis {
   readonly tickMs: number;
 
   constructor(readonly endMs: number) {
-    const power = 10 ** Math.max(0, Math.floor(Math.log10(endMs / MAX_TICKS)));
+    const unit = endMs >= 2 * HOUR_MS ? HOUR_MS : 1;
+    const power = unit * 10 ** Math.max(0, Math.floor(Math.log10(endMs / unit / MAX_TICKS)));
     this.tickMs = power * ([1, 2, 5].find((factor) => endMs / (factor * power) <= MAX_TICKS) ?? 10);
   }
 
@@ -163,9 +166,9 @@ class TimeAxis {
   }
 }
 
-/** Formats a time in seconds, rounded to milliseconds, for example `5.5 s`. */
+/** Formats a time in seconds, rounded to milliseconds, for example `5.5 s`. Times of an hour or more are in hours. */
 function formatTime(ms: number): string {
-  return `${Math.round(ms) / 1_000} s`;
+  return ms >= HOUR_MS ? formatElapsed(ms).replace(' 0 min', '') : `${Math.round(ms) / 1_000} s`;
 }
 
 function formatPeriod(start: number, end: number | undefined): string {

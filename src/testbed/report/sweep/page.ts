@@ -7,7 +7,7 @@ import { formatNames } from '../../scenario/node-patterns.js';
 import { type MedianPoint, medianCharts } from '../charts/medians.js';
 import { renderSymbol } from '../charts/plot.js';
 import { MAX_SERIES } from '../charts/theme.js';
-import { formatValue } from '../format.js';
+import { chooseTimeUnit, formatValue } from '../format.js';
 import {
   FIGURES_FOOTNOTE,
   htmlPage,
@@ -112,11 +112,8 @@ function metricSection(sweep: SweepMedians, layout: ChartLayout, measure: Displa
   const { parameters, combinations } = sweep;
   const panels = panelsOf(sweep, layout);
   const { name, values, cells } = parameters[layout.across] as SweepParameter;
-  const isLong = (each: CombinationMedians): boolean => {
-    const { value } = measure.estimateOf(each);
-    return value >= 60_000 && Number.isFinite(value);
-  };
-  const [unit, factor] = measure.unit === ' ms' && combinations.some(isLong) ? ['min', 60_000] : [measure.unit, 1];
+  const finite = combinations.map((each) => measure.estimateOf(each).value).filter(Number.isFinite);
+  const [unit, factor] = measure.unit === ' ms' ? chooseTimeUnit(Math.max(...finite)) : [measure.unit, 1];
   const charts = medianCharts(
     { name, labels: values, numbers: numbersOf(cells) },
     unit.trim(),
