@@ -192,7 +192,7 @@ The header \`source,target\` settles both. If a footer or a title may have becom
 
 A latency matrix is read only if you state what its numbers mean: \`{ file: rtt.txt, matrix: { values: roundTrip, unit: ms } }\`.
 \`values\` is \`oneWay\` or \`roundTrip\`, and \`unit\` is \`us\`, \`ms\` or \`s\`. Node names can be in the first row, the first column or both, and
-default to \`n1\`, \`n2\` and so on. With both, rows match columns by name, and a node may have only a row or only a column. Otherwise, the matrix must be square. Each measured pair becomes a link whose delay is the mean of the two directions. A
+default to \`n1\`, \`n2\` and so on. With both, rows match columns by name, and a node may have only a row or only a column. Otherwise, the matrix must be square. A row or a column with a name such as \`Average\` or \`Total\` is refused. Each measured pair becomes a link whose delay is the mean of the two directions. A
 pair is not measured if its cells are empty, \`NaN\`, \`NA\`, zero or negative. The diagonal is ignored.
 
 ${table([...of('topology')])}

@@ -67,6 +67,7 @@ def _latencies(evidence: Evidence, trace: RunTrace) -> dict[str, Any]:
     last_delivery = max((delivery.at - first_publication for delivery in deliveries), default=math.inf)
     return {
         "coverage": [{"fraction": p / 100, "ms": percentile(expected, p)} for p in (10, 50, 90, 95, 99, 100)],
+        "deliveryRatio": len(deliveries) / len(expected) if expected else None,
         "meanDelay": mean([delivery.latency for delivery in deliveries]),
         "lastDelivery": last_delivery,
         "completion": math.inf if math.inf in expected else last_delivery,

@@ -13,6 +13,7 @@ _SWEEP_COLUMNS = {
     "time_to_100_ms": "timeTo100",
     "mean_delay_ms": "meanDelay",
     "last_delivery_ms": "lastDelivery",
+    "delivery_ratio": "deliveryRatio",
     "residue": "residue",
     "rumors_per_delivery": "rumorsPerDelivery",
     "packets_per_delivery": "packetsPerDelivery",
@@ -39,6 +40,7 @@ def metrics_of(report: Any) -> dict[str, float]:
         "lowerBoundHops": bounds["hops"],
         "lowerBoundPayloads": bounds["payloads"],
     }
+    metrics["deliveryRatio"] = math.nan if report["deliveryRatio"] is None else report["deliveryRatio"]
     stable = report.get("stable")
     metrics["stablePairs"] = stable["pairs"] if stable else math.nan
     for name in ("delivered", "median"):

@@ -11,6 +11,7 @@ import type { AcceptedMessage } from '../engines/foreign-nodes/inferred-state.js
 import { NO_NODE, type Possession, type Recorder, RumorRecord } from '../recording/recorder.js';
 import type { DeliveryDeadline } from '../scenario/assertion.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
+import type { Presence } from '../scenario/mobility/presence.js';
 import { matchesPatterns } from '../scenario/node-patterns.js';
 import type { IdConflict } from './reused-ids.js';
 
@@ -41,6 +42,8 @@ export interface DeliveryRecords {
   readonly heldSince: (rumor: RumorRecord) => number | undefined;
   /** Returns the periods in which a node was running, in chronological order. */
   readonly uptimesOf: (node: number) => readonly Uptime[];
+  /** A vehicle that is absent from a publication until its deadline neither meets nor misses that deadline. */
+  readonly isPresent?: Presence;
   /** Time after a deadline for which a missing delivery may merely be unreported, in milliseconds. */
   readonly reportLagMs: number;
   /**
@@ -107,7 +110,8 @@ export function* listDeliveries(deadline: DeliveryDeadline, records: DeliveryRec
     const conflicting = conflicts.get(message.rumor);
     for (const [index, node] of nodes.entries()) {
       const delivery = findDecisiveDelivery(deadline, records, message, node, uptimes[index] as readonly Uptime[]);
-      if (delivery !== undefined) yield conflicting?.has(node) ? { ...delivery, receivedAt: undefined } : delivery;
+      if (delivery === undefined || records.isPresent?.(node, message.acceptedAt, delivery.dueAt) === false) continue;
+      yield conflicting?.has(node) ? { ...delivery, receivedAt: undefined } : delivery;
     }
   }
 }

@@ -1,52 +1,34 @@
 // Reads the movement files of other tools, and Peerster's own table of positions, into paths. The format is detected
 // from the content. The other tools write times in seconds. Heights are ignored.
 
-import { decodeXML } from 'entities/decode';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import { quoteInput } from '../../text/format.js';
-import { INPUT_LIMITS } from '../../text/input-limits.js';
 import type { AddNote } from '../scenario/checks/problem.js';
-import { distance, endTimeOf, PathPosition } from '../scenario/mobility/geometry.js';
+import { PathPosition } from '../scenario/mobility/geometry.js';
+import type { PositionFormat, ScriptedMovement } from '../scenario/mobility/plan-mobility.js';
+import { readFloatingCarCsv, readFloatingCarXml } from './floating-car-data.js';
+import { atLine, isNumber, parseNumberField, rowError, type TraceTimeOrigin } from './text-rows.js';
+import { Paths } from './trace-paths.js';
 import {
-  type PositionFormat,
-  type ScriptedMovement,
-  tooManyWaypointsError,
-} from '../scenario/mobility/plan-mobility.js';
-import { atLine, isNumber, lineError, parseNumberField, rowError, type TraceTimeOrigin } from './text-rows.js';
-import { filledLines, forEachLine, readTraceTable, secondsToMs, toNumber, unixStartOf, wordsOf } from './traces.js';
+  filledLines,
+  forEachLine,
+  readTraceTable,
+  secondsToMs,
+  type TraceOptions,
+  toNumber,
+  unixStartOf,
+  wordsOf,
+} from './traces.js';
+import { FORMAT_DETECTION_LENGTH } from './unsupported-formats.js';
 
-/** Collects the waypoints of all nodes, and enforces their order and their limits. */
-class Paths {
-  readonly byNode = new Map<string, number[]>();
-  private count = 0;
-
-  /** @param canJump Whether the previous waypoint of the node may have the same time. */
-  add(node: string, at: number, x: number, y: number, canJump = false): void {
-    let waypoints = this.byNode.get(node);
-    if (waypoints === undefined) this.byNode.set(node, (waypoints = []));
-    else if (canJump ? at < endTimeOf(waypoints) : at <= endTimeOf(waypoints))
-      throw invalidRequest(
-        `${node} has a position at ${at} ms after a position at ${endTimeOf(waypoints)} ms; sort the ${canJump ? 'positions' : 'lines'} of each node by time`,
-      );
-    if (waypoints.push(at, x, y) / 3 > INPUT_LIMITS.nodeWaypoints.max) throw tooManyWaypointsError(node);
-    if (++this.count > INPUT_LIMITS.waypoints.max) throw tooManyWaypointsError();
-  }
-
-  /** Subtracts `start` from all times. */
-  shift(start: number): void {
-    for (const waypoints of start === 0 ? [] : this.byNode.values())
-      for (let offset = 0; offset < waypoints.length; offset += 3) (waypoints[offset] as number) -= start;
-  }
-}
-
-type Reader = (text: string, paths: Paths, addNote: AddNote, clock: TraceTimeOrigin) => void;
+type Reader = (text: string, paths: Paths, addNote: AddNote, clock: TraceTimeOrigin, options: TraceOptions) => void;
 
 const READERS: Readonly<Record<PositionFormat, Reader>> = {
   table: readTable,
   ONE: readOne,
   BonnMotion: readBonnMotion,
   'ns-2': readNs2,
-  SUMO: readFloatingCarData,
+  SUMO: readFloatingCarXml,
+  'SUMO CSV': readFloatingCarCsv,
 };
 
 /**
@@ -58,10 +40,11 @@ export function parsePositionTrace(
   text: string,
   addNote: AddNote = () => {},
   clock: TraceTimeOrigin = {},
+  options: TraceOptions = {},
 ): ScriptedMovement {
-  const format = detectFormat(text);
+  const format = detectFormat(text, options);
   const paths = new Paths();
-  READERS[format](text, paths, addNote, clock);
+  READERS[format](text, paths, addNote, clock, options);
   if (paths.byNode.size === 0) throw invalidRequest('the trace has no positions');
   return {
     kind: 'scripted',
@@ -70,14 +53,20 @@ export function parsePositionTrace(
   };
 }
 
-function detectFormat(text: string): PositionFormat {
+/** Matches the header of SUMO's CSV, which names its columns in the second way with `--output.column-header plain`. */
+const SUMO_HEADER = /\btimestep[_ ]time\b|^time;id;x;y;(?:z;)?angle;/i;
+
+function detectFormat(text: string, { columns }: TraceOptions): PositionFormat {
   const [one, two, three] = filledLines(text);
   if (one === undefined) return 'table';
   if (/^\s*</.test(one.text)) return 'SUMO';
+  if (SUMO_HEADER.test(text.slice(0, FORMAT_DETECTION_LENGTH))) return 'SUMO CSV';
+  if (columns !== undefined) return 'table';
   if (/^\s*(?:\$\w|set \S+ \[)/.test(one.text)) return 'ns-2';
   const [first, second, third] = [wordsOf(one.text), two && wordsOf(two.text), three && wordsOf(three.text)];
   if (!first.every(isNumber)) return 'table';
   if (BONN_MOTION_3D.test(text)) return 'BonnMotion';
+  if (isTableOfNumbers(text, first.length)) return 'table';
   if (first.length === 8) return (second?.length ?? 0) <= 5 ? 'ONE' : 'table';
   if (first.length !== 6) return first.length % 3 === 0 || first.length > 8 ? 'BonnMotion' : 'table';
   // Six numbers are the ONE's three pairs of bounds, or two waypoints of BonnMotion.
@@ -91,12 +80,24 @@ function detectFormat(text: string): PositionFormat {
   return isRow && (!isNumber(second[1]) || (third !== undefined && third.length <= 5)) ? 'ONE' : 'BonnMotion';
 }
 
+/** Maximum number of columns of a table that has no header and is not taken for a BonnMotion file. */
+const MAX_TABLE_COLUMNS = 12;
+
+/** Reports whether all lines have the same width, and do not all start at time 0 as the lines of BonnMotion do. */
+function isTableOfNumbers(text: string, width: number): boolean {
+  if (width > MAX_TABLE_COLUMNS) return false;
+  let isLate = false;
+  for (const line of filledLines(text)) {
+    const words = wordsOf(line.text);
+    if (words.length !== width) return false;
+    isLate ||= Number(words[0]) > 0;
+  }
+  return isLate;
+}
+
 /** Reads a table in which each row has a time, a node, x and y. */
-function readTable(text: string, paths: Paths, addNote: AddNote, clock: TraceTimeOrigin): void {
-  const table = {
-    columns: ['time', 'node', 'x', 'y'],
-    content: 'a time, a node, x and y, for example "1000 n1 20 5"',
-  } as const;
+function readTable(text: string, paths: Paths, addNote: AddNote, clock: TraceTimeOrigin, options: TraceOptions): void {
+  const table = { forms: [['time', 'node', 'x', 'y']], content: 'a time, a node, x and y', ...options } as const;
   const start = readTraceTable(text, table, addNote, clock, (row, at) => {
     const [x, y] = [parseNumberField(row, 2, 'x'), parseNumberField(row, 3, 'y')];
     atLine(row.line, () => paths.add(row.fields[1] as string, at, x, y));
@@ -125,35 +126,30 @@ function readOne(text: string, paths: Paths, addNote: AddNote, clock: TraceTimeO
 const BONN_MOTION_3D = /^\s*(?:#.*[\r\n]\s*)*?#3D\b/;
 
 /** Reads BonnMotion's format, in which each line lists the waypoints of one node as `time x y`. Nodes count from 0. */
-function readBonnMotion(text: string, paths: Paths, addNote: AddNote): void {
+function readBonnMotion(text: string, paths: Paths): void {
   const width = BONN_MOTION_3D.test(text) ? 4 : 3;
-  const lengths = new Set<number>();
-  let isLate = false;
   forEachLine(text, (line) => {
     const [node, words] = [String(paths.byNode.size), wordsOf(line.text)];
     if (words.length % width !== 0)
       throw rowError(line, `ends within a waypoint; in this BonnMotion file, each waypoint has ${width} numbers`);
     for (let at = 0; at < words.length; at += width)
       paths.add(node, secondsToMs(words[at]), toNumber(words[at + 1], 'x'), toNumber(words[at + 2], 'y'), true);
-    lengths.add(words.length);
-    isLate ||= Number(words[0]) > 0;
   });
-  // BonnMotion starts every line at time 0, so this file could also be a table.
-  if (isLate && lengths.size === 1)
-    addNote(
-      'read as a BonnMotion file with one node per line; if it is a table, add a header line that names its columns',
-    );
 }
 
 const NS2_SCHEDULED = /^\$ns_?\s+at\s+(\S+)\s+["{](.*)["}]$/;
-const NS2_MOVE = /^\\?\$\w+\(([^\s)]+)\)\s+(?:setdest\s+(\S+)\s+(\S+)\s+(\S+)|set\s+([XYZ])_\s+(\S+))$/;
+/** In BonnMotion's three-dimensional export, `setdest` has a height before the speed. */
+const NS2_MOVE = /^\\?\$\w+\(([^\s)]+)\)\s+(?:setdest\s+(\S+)\s+(\S+)(?:\s+(\S+))?\s+(\S+)|set\s+([XYZ])_\s+(\S+))$/;
 /** Matches the hop counts that the `setdest` program adds, and the definitions of variables. */
 const NS2_IGNORED = /^(?:\$god_\s+set-dist(?:\s+\d+){3}|set \S+ \[.*\])$/;
 
-/** The commands of one node. A step is a time, x, y and a speed. A `set` has an infinite speed and one NaN coordinate. */
+/**
+ * The commands of one node. A step is a time, x, y, z and a speed. A coordinate that the step does not change is NaN, and
+ * a `set` has an infinite speed.
+ */
 interface Ns2Node {
   readonly line: number;
-  readonly start: { x?: number; y?: number };
+  readonly start: { X?: number; Y?: number; Z?: number };
   readonly steps: number[];
 }
 
@@ -163,7 +159,7 @@ function readNs2(text: string, paths: Paths): void {
   forEachLine(text, (line) => {
     const whole = line.text.replace(/;\s*(?:#.*)?$/, '').trim();
     const [, time, command = whole] = NS2_SCHEDULED.exec(whole) ?? [];
-    const [, name, x, y, speed, axis, value] = NS2_MOVE.exec(command.trim()) ?? [];
+    const [, name, x, y, z, speed, axis, value] = NS2_MOVE.exec(command.trim()) ?? [];
     if (name === undefined && NS2_IGNORED.test(command.trim())) return;
     if (name === undefined)
       throw rowError(line, `is not a complete ns-2 movement, for example $ns_ at 2.0 "$node_(1) setdest 90 20 5"`);
@@ -172,103 +168,43 @@ function readNs2(text: string, paths: Paths): void {
     const at = secondsToMs(time ?? '0');
     if (axis === undefined) {
       if (toNumber(speed, 'speed') < 0) throw invalidRequest(`invalid speed ${speed}: must not be negative`);
-      node.steps.push(at, toNumber(x, 'x'), toNumber(y, 'y'), Number(speed));
+      node.steps.push(
+        at,
+        toNumber(x, 'x'),
+        toNumber(y, 'y'),
+        z === undefined ? Number.NaN : toNumber(z, 'z'),
+        Number(speed),
+      );
       return;
     }
     const coordinate = toNumber(value, `${axis}_`);
-    if (axis === 'Z') return;
-    if (time === undefined) node.start[axis === 'X' ? 'x' : 'y'] = coordinate;
-    else node.steps.push(at, axis === 'X' ? coordinate : Number.NaN, axis === 'Y' ? coordinate : Number.NaN, Infinity);
+    if (time === undefined) node.start[axis as keyof Ns2Node['start']] = coordinate;
+    else node.steps.push(at, ...['X', 'Y', 'Z'].map((each) => (each === axis ? coordinate : Number.NaN)), Infinity);
   });
   for (const [name, node] of nodes) atLine(node.line, () => followNs2Steps(name, node, paths));
 }
 
 /** Executes the steps of a node in time order. Each step interrupts the journey that the previous step has started. */
 function followNs2Steps(name: string, { start, steps }: Ns2Node, paths: Paths): void {
-  if ((start.x === undefined) !== (start.y === undefined))
+  if ((start.X === undefined) !== (start.Y === undefined))
     throw invalidRequest(`node ${name} has only one initial coordinate; set both X_ and Y_`);
   const timeOf = (offset: number | undefined): number => (offset === undefined ? Infinity : (steps[offset] as number));
-  const order = Array.from({ length: steps.length / 4 }, (_, step) => 4 * step).sort((a, b) => timeOf(a) - timeOf(b));
-  let { x = 0, y = 0 } = start;
+  const order = Array.from({ length: steps.length / 5 }, (_, step) => 5 * step).sort((a, b) => timeOf(a) - timeOf(b));
+  let { X: x = 0, Y: y = 0, Z: z = 0 } = start;
   let now = timeOf(order[0]) === Infinity ? 0 : timeOf(order[0]);
   paths.add(name, now, x, y);
   for (const [index, offset] of order.entries()) {
-    const [at, toX, toY, speed] = steps.slice(offset, offset + 4) as [number, number, number, number];
+    const [at = 0, toX = 0, toY = 0, toZ = 0, speed = 0] = steps.slice(offset, offset + 5);
     if (speed === 0) continue;
     if (at > now) paths.add(name, at, x, y);
     const goal = { x: Number.isNaN(toX) ? x : toX, y: Number.isNaN(toY) ? y : toY };
-    const arrival = at + (1_000 * distance({ x, y }, goal)) / speed;
+    // The height does not affect the links, but the speed includes the climb.
+    const [east, north, climb] = [goal.x - x, goal.y - y, Number.isNaN(toZ) ? 0 : toZ - z];
+    const arrival = at + (1_000 * Math.sqrt(east * east + north * north + climb * climb)) / speed;
     const journey = new PathPosition([at, x, y, arrival, goal.x, goal.y]);
     journey.advanceTo((now = Math.min(arrival, timeOf(order[index + 1]))));
     ({ x, y } = journey);
+    z += now === arrival ? climb : (climb * (now - at)) / (arrival - at);
     paths.add(name, now, x, y, true);
   }
-}
-
-/** Matches an XML comment, which may be unterminated, a tag with its name and its attributes, or the start of a broken tag. */
-const XML_TAG = /<!--[^]*?(?:-->|$)|<(\/?[\w-]+)([\s/][^<>]*)?>|<(?=\w)/g;
-
-/**
- * Reads SUMO's `--fcd-output`. A vehicle or a person is absent in the time steps that do not list it. The general XML
- * parser is not used because it takes several times as long.
- */
-function readFloatingCarData(text: string, paths: Paths): void {
-  if (!text.includes('<fcd-export')) throw lineError(1, "this XML file is not SUMO's floating car data (--fcd-output)");
-  const [id, x, y, time] = [attribute('id'), attribute('x'), attribute('y'), attribute('time')];
-  // Vehicles and persons can have the same IDs.
-  const names = { vehicle: new Map<string, string>(), person: new Map<string, string>() };
-  let [now, previous, offset] = [-1, -1, 0];
-  const addPosition = (kind: 'vehicle' | 'person', attributes: string): void => {
-    if (now < 0) throw invalidRequest(`a ${kind} must be within a <timestep>`);
-    const given = id(attributes);
-    let node = names[kind].get(given);
-    if (node === undefined) {
-      const name = decodeXML(given);
-      names[kind].set(given, (node = kind === 'person' ? `person_${name}` : name));
-    }
-    const waypoints = paths.byNode.get(node);
-    const last = waypoints && endTimeOf(waypoints);
-    if (last === now) throw invalidRequest(`${quoteInput(node)} is listed twice in one time step`);
-    if (last === undefined && now > 0) paths.add(node, now, Number.NaN, Number.NaN);
-    if (last !== undefined && last < previous) paths.add(node, last + 1, Number.NaN, Number.NaN, true);
-    paths.add(node, now, toNumber(x(attributes), 'x'), toNumber(y(attributes), 'y'), true);
-  };
-  const readTags = (): void => {
-    for (const { 0: whole, 1: tag, 2: attributes = '', index } of text.matchAll(XML_TAG)) {
-      offset = index;
-      if (tag === 'vehicle' || tag === 'person') addPosition(tag, attributes);
-      else if (tag === 'timestep') {
-        [previous, now] = [now, parseSumoTime(time(attributes))];
-        if (now < previous) throw invalidRequest(`the time step at ${now} ms follows the time step at ${previous} ms`);
-      } else if (tag === '/fcd-export' || (tag === 'fcd-export' && attributes.endsWith('/'))) {
-        if (!text.includes('<timestep', index)) return;
-        throw invalidRequest('further time steps follow the end of the export; use one file per run of SUMO');
-      } else if (whole === '<') throw invalidRequest('the tag is incomplete; check whether SUMO has finished');
-      else if (tag === undefined && whole.includes('<fcd-output.geo value="true"'))
-        throw invalidRequest('the positions are longitudes and latitudes; run SUMO without --fcd-output.geo');
-    }
-    offset = text.trimEnd().length;
-    throw invalidRequest('the file ends before </fcd-export>; check whether SUMO has finished');
-  };
-  atLine(() => text.slice(0, offset).split(/\r\n?|\n/).length, readTags);
-  for (const [node, waypoints] of paths.byNode) paths.add(node, endTimeOf(waypoints) + 1, Number.NaN, Number.NaN);
-}
-
-/** Returns a function that finds the value of a required XML attribute. */
-function attribute(name: string): (attributes: string) => string {
-  const pattern = new RegExp(`\\s${name}\\s*=\\s*(?:"([^"]*)"|'([^']*)')`);
-  return (attributes) => {
-    const match = pattern.exec(attributes);
-    if (match === null) throw invalidRequest(`${quoteInput(attributes.trim())} lacks the attribute "${name}"`);
-    return match[1] ?? (match[2] as string);
-  };
-}
-
-/** Converts seconds, or the `[days:]hours:minutes:seconds` of `--human-readable-time`, to milliseconds. */
-function parseSumoTime(time: string): number {
-  const factors = [1, 60, 3_600, 86_400];
-  return time
-    .split(':')
-    .reverse()
-    .reduce((sum, part, at) => sum + secondsToMs(part) * (factors[at] ?? 0), 0);
 }

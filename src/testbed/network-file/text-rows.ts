@@ -225,7 +225,7 @@ export function skipTitle(rows: readonly TextRow[], index: number, addNote: AddN
  *
  * @param patterns Patterns for the lowercase words of a name, for example `time s` for `Time (s)`.
  */
-export function findColumn({ fields }: TextRow, ...patterns: readonly RegExp[]): number {
+export function findColumn({ fields }: Pick<TextRow, 'fields'>, ...patterns: readonly RegExp[]): number {
   const names = fields.map((name) => splitWords(name).toLowerCase());
   return patterns.map((pattern) => names.findIndex((name) => pattern.test(name))).find((at) => at >= 0) ?? -1;
 }

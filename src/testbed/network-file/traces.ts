@@ -61,10 +61,18 @@ const UNIT_NAMES: ReadonlyMap<string, string> = new Map(
   Object.entries({ microsecond: 'us', millisecond: 'ms', sec: 's', second: 's', minute: 'min', hour: 'h', day: 'd' }),
 );
 
+/** What a network file states about a trace, next to its path. */
+export interface TraceOptions {
+  /** The names of a table's columns, which replace its header. */
+  readonly columns?: readonly string[] | undefined;
+  /** Duration of a sighting in a contact table, in milliseconds. */
+  readonly duration?: number | undefined;
+}
+
 /** One kind of table. */
-interface TraceTable {
-  /** The columns in the order of a file without a header. The times come first. */
-  readonly columns: readonly Column[];
+interface TraceTable extends TraceOptions {
+  /** The sets of columns that the table can have, in order of preference. The times come first in each set. */
+  readonly forms: readonly (readonly Column[])[];
   /** What a row must have, for errors. */
   readonly content: string;
 }
@@ -73,53 +81,40 @@ interface TraceTable {
 interface Layout {
   /** Returns the data rows of a batch, with their fields in the standard order. */
   readonly select: (rows: readonly TextRow[]) => readonly TextRow[];
-  /** The unit of each time column. Without a unit, times are whole milliseconds. */
-  readonly units: readonly (string | undefined)[];
-  /** Returns advice on how to declare that the times have a unit. */
-  readonly adviseUnit: (unit: string) => string;
+  /** The milliseconds per unit of each time column. */
+  readonly scales: readonly number[];
 }
 
 /**
- * Reads a table row by row. An optional header such as `time_s node state` names the columns and sets the time unit.
+ * Reads a table row by row. Either `table.columns` or a header such as `time_s node state` must name the columns and
+ * the time unit.
  *
- * @param onRow Receives each row with its fields in the standard order, and its first and last time in milliseconds.
+ * @param onRow Receives each row with its fields in the standard order, and its times in milliseconds.
  * @returns The time in the file at which the run starts, which the caller must subtract from all times.
  * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
 export function readTraceTable(
   text: string,
-  { columns, content }: TraceTable,
+  table: TraceTable,
   addNote: AddNote,
   clock: TraceTimeOrigin,
-  onRow: (row: TextRow, at: number, end: number) => void,
+  onRow: (row: TextRow, at: number, end: number | undefined) => void,
 ): number {
-  checkTraceFormat(text, nameColumns(columns, 's').join(' '));
+  checkTraceFormat(text, (table.forms[0] ?? []).map(inSeconds).join(' '));
+  const commented = readCommentedHeader(text, table);
   let layout: Layout | undefined;
   let earliest: TimedLine | undefined;
-  let [latest, advice] = [0, ''];
-  for (const batch of parseRowBatches(text, (rows) => rateReading(rows, columns))) {
-    const { select, units, adviseUnit } = (layout ??= findLayout(text, batch, columns, addNote));
-    advice ||= `if the times are in seconds, ${adviseUnit('s')}`;
+  for (const batch of parseRowBatches(text, (rows) => rateReading(rows, table, commented))) {
+    if (layout === undefined && trimTable(batch).length === 0) continue;
+    const { select, scales } = (layout ??= findLayout(batch, table, commented, addNote));
     for (const row of select(batch)) {
-      if (row.fields.length > columns.length) throw rowError(row, `has more columns than ${content}; ${advice}`);
-      const at = readTime(row, 0, units[0], advice);
-      if (row.fields.length < columns.length || row.fields.includes('')) throw rowError(row, `must have ${content}`);
-      const end = units.length > 1 ? readTime(row, 1, units[1], advice) : at;
+      const [at = 0, end] = scales.map((scale, column) => readTime(row, column, scale));
+      if (row.fields.includes('')) throw rowError(row, `must have ${table.content}`);
       if (earliest === undefined || at < earliest.at) earliest = { ...row, at };
-      latest = Math.max(latest, end);
       onRow(row, at, end);
     }
   }
-  if (layout === undefined || earliest === undefined) return 0;
-  if (layout.units[0] === undefined) {
-    const { line, at } = earliest;
-    if (at >= MIN_UNIX_TIME_MS / 100 && at < MIN_UNIX_TIME_MS)
-      throw lineError(line, `time ${at} looks like a Unix timestamp in seconds; ${advice}`);
-    if (at >= MIN_UNIX_TIME_MS * 1_000)
-      throw lineError(line, `time ${at} looks like a Unix timestamp in microseconds; ${layout.adviseUnit('us')}`);
-    addNote(`times (${at} to ${latest}) are interpreted as milliseconds; ${advice}`);
-  }
-  return unixStartOf(earliest, addNote, clock);
+  return earliest === undefined ? 0 : unixStartOf(earliest, addNote, clock);
 }
 
 /**
@@ -141,86 +136,128 @@ export function unixStartOf(earliest: TimedLine, addNote: AddNote, clock: TraceT
 
 const isTime = (column: Column): boolean => column === 'time' || column === 'start' || column === 'end';
 const isFilled = (field: string): boolean => field !== '';
+const inSeconds = (column: Column): string => (isTime(column) ? `${column}_s` : column);
+const formatColumnsKey = (names: readonly string[]): string => `"columns: [${names.join(', ')}]"`;
 
-function nameColumns(columns: readonly Column[], unit: string): string[] {
-  return columns.map((column) => (isTime(column) ? `${column}_${unit}` : column));
+type Names = readonly string[];
+
+function findColumns(fields: Names, form: readonly Column[]): number[] {
+  return form.map((column) => findColumn({ fields }, ...COLUMN_NAMES[column]));
 }
 
-function findColumns(row: TextRow, columns: readonly Column[]): number[] {
-  return columns.map((column) => findColumn(row, ...COLUMN_NAMES[column]));
+/** Returns the first set of columns that the names include. */
+function findForm(names: Names, { forms }: TraceTable): readonly Column[] | undefined {
+  return forms.find((form) => !findColumns(names, form).includes(-1));
 }
 
-function findHeader(rows: readonly TextRow[], columns: readonly Column[]): number {
-  return rows.slice(0, MAX_TITLE_ROWS).findLastIndex((row) => !findColumns(row, columns).includes(-1));
+function findHeader(rows: readonly TextRow[], table: TraceTable): TextRow | undefined {
+  return rows.slice(0, MAX_TITLE_ROWS).findLast(({ fields }) => findForm(fields, table) !== undefined);
 }
 
-/** Prefers the reading in which the most rows have the expected number of fields and a numeric time. */
-function rateReading(rows: readonly TextRow[], columns: readonly Column[]): number {
-  const header = rows[findHeader(rows, columns)];
-  const [width, time = 0] =
-    header === undefined ? [columns.length] : [header.fields.length, findColumns(header, columns)[0]];
-  const fits = (row: TextRow): boolean =>
-    row.fields.length === width && isNumber(withDecimalPoint(row.fields[time] as string, row));
+/** Returns the names in the first line if that line is a header in a comment, as NumPy writes it. */
+function readCommentedHeader(text: string, table: TraceTable): Names | undefined {
+  const line = /^#(.*)/.exec(text)?.[1]?.trim() ?? '';
+  const names = line.split(/[,;\t]/.test(line) ? /[,;\t]/ : / +(?![ ([])/);
+  return findForm(names, table) && names;
+}
+
+/** Prefers the reading in which the most rows have all columns and a numeric time. */
+function rateReading(rows: readonly TextRow[], table: TraceTable, commented: Names | undefined): number {
+  const header = findHeader(rows, table);
+  const names = table.columns ?? header?.fields ?? commented ?? table.forms.at(-1) ?? [];
+  const [time = 0] = findColumns(names, findForm(names, table) ?? []);
+  const fits = (row: TextRow): boolean => row.fields.length >= names.length && hasNumber(row, time);
   return 4 * rows.filter(fits).length + 2 * Number(header !== undefined) + Number(rows[0]?.separator !== ' ');
 }
 
-/** Finds the header and the time units in the first rows of a file. */
-function findLayout(text: string, first: readonly TextRow[], columns: readonly Column[], addNote: AddNote): Layout {
+function hasNumber(row: TextRow, column: number): boolean {
+  return isNumber(withDecimalPoint(row.fields[column] ?? '', row));
+}
+
+/** Finds the columns and the first data row in the first rows of a file. */
+function findLayout(
+  first: readonly TextRow[],
+  table: TraceTable,
+  commented: Names | undefined,
+  addNote: AddNote,
+): Layout {
   const all = trimTable(first);
-  const headerAt = findHeader(all, columns);
-  if (headerAt < 0) return layoutWithoutHeader(text, first, columns);
-  const early = all.slice(0, headerAt).find(({ fields }) => fields.length > 2 && isNumber(fields[0]));
-  if (early !== undefined) throw rowError(early, 'precedes the header; keep one header, at the top');
-  const { line } = skipTitle(all, headerAt, addNote)[0] as TextRow;
-  const header = first.find((row) => row.line === line) as TextRow;
-  const indexes = findColumns(header, columns);
-  const ignored = header.fields.filter((name, at) => name !== '' && !indexes.includes(at));
+  const header = table.columns === undefined ? findHeader(all, table) : undefined;
+  const names = table.columns ?? header?.fields ?? commented ?? throwMissingColumns(all, table);
+  const form = findForm(names, table);
+  if (form === undefined) throw invalidRequest(`"columns" ${describeMissingColumn(names, table)}`);
+  const indexes = findColumns(names, form);
+  const scales = readScales(names, form, indexes);
+  const dataAt = header === undefined ? findFirstData(all, indexes[0] as number) : all.indexOf(header) + 1;
+  if (header === undefined && dataAt > 0)
+    addNote(`skipped ${quoteInput(all[dataAt - 1]?.text ?? '')} as a header or a title`);
+  if (header !== undefined) {
+    const early = all.slice(0, dataAt - 1).find(({ fields }) => fields.length > 2 && isNumber(fields[0]));
+    if (early !== undefined) throw rowError(early, 'precedes the header; keep one header, at the top');
+    skipTitle(all, dataAt - 1, addNote);
+  }
+  const ignored = names.filter((name, at) => name !== '' && name !== '_' && !indexes.includes(at));
   if (ignored.length > 0) addNote(`ignored columns: ${quoteInput(ignored.join(', '))}`);
-  const times = columns.filter(isTime).map((_, at) => header.fields[indexes[at] as number] as string);
-  const units = times.map(unitOf);
-  const unknown = units.find((unit) => unit !== undefined && !DURATION_UNITS.factors.has(unit));
-  if (unknown !== undefined)
-    throw rowError(header, `has the unknown time unit ${quoteInput(unknown)}; valid units: ${DURATION_UNITS.names}`);
+  // `all` lacks the empty columns to the left of the table, but the batches have them.
+  const top = (header ?? all[dataAt]) as TextRow;
+  const untrimmed = first.find(({ line }) => line === top.line) as TextRow;
+  const indent = untrimmed.fields.findIndex(isFilled) - top.fields.findIndex(isFilled);
+  const width = Math.max(untrimmed.fields.length, indent + names.length);
   return {
     select(batch) {
-      const rows = batch.filter((row) => row.line > line && row.fields.some(isFilled));
-      checkHeader(header, rows);
-      return rows.map((row) => ({
-        line: row.line,
-        text: row.text,
-        separator: row.separator,
-        fields: indexes.map((at) => row.fields[at] ?? ''),
+      const rows = batch.filter((row) => row.line >= top.line + Number(top === header) && row.fields.some(isFilled));
+      if (header !== undefined) checkHeader(untrimmed, rows);
+      const wide = rows.find(({ fields }) => fields.findLastIndex(isFilled) >= width);
+      if (wide !== undefined)
+        throw rowError(wide, 'has more columns than the first row; put values with the separator in double quotes');
+      return rows.map(({ line, text, separator, fields }) => ({
+        line,
+        text,
+        separator,
+        fields: indexes.map((at) => fields[indent + at] ?? ''),
       }));
     },
-    units: units.map((unit) => unit ?? units[0] ?? units[1]),
-    adviseUnit: (unit) => `rename the column ${quoteInput(times[0] as string)} to "${columns[0]}_${unit}"`,
+    scales,
   };
 }
 
-function layoutWithoutHeader(text: string, first: readonly TextRow[], columns: readonly Column[]): Layout {
-  const named = first
-    .slice(0, MAX_TITLE_ROWS)
-    .find((row) => findColumns(row, columns)[0] !== -1 && !row.fields.some(isNumber));
-  if (named !== undefined)
-    throw rowError(
-      named,
-      `lacks the column "${columns[findColumns(named, columns).indexOf(-1)]}"; a header needs the columns ${columns.join(', ')}`,
+/** Skips a title and a header that `columns` replaces. A row that shares a value with a later row is data with a bad time. */
+function findFirstData(rows: readonly TextRow[], timeColumn: number): number {
+  const isData = (row: TextRow): boolean =>
+    hasNumber(row, timeColumn) ||
+    rows.some((other) => other !== row && row.fields.some((field, at) => field !== '' && other.fields[at] === field));
+  return Math.max(0, rows.slice(0, MAX_TITLE_ROWS).findIndex(isData));
+}
+
+function throwMissingColumns(rows: readonly TextRow[], table: TraceTable): never {
+  const keys = table.forms.map((form) => formatColumnsKey(form.map(inSeconds))).join(' or ');
+  const advice = `add ${keys} next to the path, with the names in the order of your columns and with your unit of time`;
+  const named = rows.slice(0, MAX_TITLE_ROWS).find(({ fields }) => fields.length > 2 && !fields.some(isNumber));
+  if (named === undefined) throw invalidRequest(`the table does not name its columns; ${advice}`);
+  throw rowError(named, `${describeMissingColumn(named.fields, table)}; correct the header, or ${advice}`);
+}
+
+function describeMissingColumn(names: Names, { forms }: TraceTable): string {
+  const missing = forms.map((form) => form.filter((column) => findColumns(names, [column])[0] === -1));
+  const [column] = missing.reduce((fewest, each) => (each.length < fewest.length ? each : fewest));
+  return `lacks the column "${column}"`;
+}
+
+/** Returns the milliseconds per unit of each time column. A start and an end need only one unit between them. */
+function readScales(names: Names, form: readonly Column[], indexes: readonly number[]): number[] {
+  const times = form.filter(isTime).map((_, at) => names[indexes[at] as number] as string);
+  const units = times.map(unitOf);
+  return units.map((own, at) => {
+    const unit = own ?? units[0] ?? units[1];
+    const scale = DURATION_UNITS.factors.get(unit ?? '');
+    if (scale !== undefined) return scale;
+    const stated = names.slice(0, Math.max(...indexes) + 1).map((_, index) => form[indexes.indexOf(index)]);
+    const key = formatColumnsKey(stated.map((column) => (column === undefined ? '_' : inSeconds(column))));
+    const problem = unit === undefined ? 'has no time unit' : `has the unknown time unit ${quoteInput(unit)}`;
+    throw invalidRequest(
+      `the column ${quoteInput(times[at] as string)} ${problem}; if the times are in seconds, rename it to "${form[at]}_s", or set ${key} next to the path; valid units: ${DURATION_UNITS.names}`,
     );
-  // NumPy writes the header as a comment.
-  const [, commented = ''] = /^#\s*((?:time|start)[_ ]\(?\w+\)?)[\s,;]+(?:node|end)/i.exec(text) ?? [];
-  const unit = unitOf(commented);
-  const { separator = ' ', fields = [] } = first.find((row) => row.fields.some(isFilled)) ?? {};
-  const width = trimTable(first).reduce((max, row) => Math.max(max, row.fields.length), columns.length);
-  const others = Array.from({ length: width - columns.length }, (_, at) => `extra${at + 1}`);
-  const indent = separator.repeat(Math.max(0, fields.findIndex(isFilled)));
-  // Published contact tables often start with two numbered nodes, which look like times.
-  const order = fields.filter(isFilled).every(isNumber) ? ', with the names in the order of your columns' : '';
-  return {
-    select: trimTable,
-    units: columns.filter(isTime).map(() => (DURATION_UNITS.factors.has(unit ?? '') ? unit : undefined)),
-    adviseUnit: (name) =>
-      `add the header line "${indent}${[...nameColumns(columns, name), ...others].join(separator)}"${order}`,
-  };
+  });
 }
 
 /** Returns the unit in the name of a time column, for example `s` for `time_s`, `start_s` and `Time in seconds`. */
@@ -230,13 +267,12 @@ function unitOf(name: string): string | undefined {
   return unit === '' || unit === words ? undefined : (UNIT_NAMES.get(unit.replace(/s$/, '')) ?? unit);
 }
 
-function readTime(row: TextRow, column: number, unit: string | undefined, advice: string): number {
+function readTime(row: TextRow, column: number, scale: number): number {
   const time = parseNumberField(row, column, 'time');
-  const msPerUnit = DURATION_UNITS.factors.get(unit ?? '');
-  const ms = msPerUnit === undefined || msPerUnit === 1 ? time : Math.round(time * msPerUnit);
+  const ms = scale === 1 ? time : Math.round(time * scale);
   if (time < 0) throw lineError(row.line, `invalid time ${time}: must not be negative`);
   if (!Number.isSafeInteger(ms))
-    throw lineError(row.line, `invalid time ${time}: must be a non-negative whole number of milliseconds; ${advice}`);
+    throw lineError(row.line, `invalid time ${time}: must be a whole number of milliseconds; check the time unit`);
   return ms;
 }
 
@@ -269,8 +305,8 @@ export function secondsToMs(word: string | undefined): number {
 }
 
 const CHURN_TABLE = {
-  columns: ['time', 'node', 'state'],
-  content: 'a time, a node and "up" or "down", for example "1000 n1 down"',
+  forms: [['time', 'node', 'state']],
+  content: 'a time, a node and "up" or "down"',
 } as const;
 
 /**
@@ -285,9 +321,12 @@ export function parseChurnTrace(
   text: string,
   addNote: AddNote = () => {},
   clock: TraceTimeOrigin = {},
+  options: TraceOptions = {},
 ): TimelineEntry[] {
   const rows: (TextRow & TimedLine)[] = [];
-  const start = readTraceTable(text, CHURN_TABLE, addNote, clock, (row, at) => rows.push({ ...row, at }));
+  const start = readTraceTable(text, { ...CHURN_TABLE, ...options }, addNote, clock, (row, at) =>
+    rows.push({ ...row, at }),
+  );
   const states = new Map<string, TextRow>();
   const entries: TimelineEntry[] = [];
   let previous = 0;

@@ -4,6 +4,7 @@
 
 import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
+import type { Presence } from '../scenario/mobility/presence.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import type { CustomMetricReport } from './custom-metrics.js';
@@ -49,6 +50,8 @@ export interface NetworkReport {
    * delivered.
    */
   readonly lastDelivery: number | undefined;
+  /** Fraction of the expected deliveries that have happened. NaN if none are expected. */
+  readonly deliveryRatio: number;
   /** Mean latency of the deliveries. */
   readonly meanDelay: number | undefined;
   /** Coverage over time, sampled every `step` milliseconds up to the slowest delivery. */
@@ -118,6 +121,7 @@ export interface ReportContext {
   readonly seed: number;
   readonly ms: number;
   readonly upNodes: readonly number[];
+  readonly isPresent?: Presence;
   /** The node of each message that an external node has accepted but not sent. These messages count as missing. */
   readonly unsentSources?: readonly number[];
   readonly linkTrace: LinkTrace;
@@ -176,11 +180,17 @@ export function buildReport(recorder: Recorder, context: ReportContext): Network
 
 type Latencies = Pick<
   NetworkReport,
-  'coverage' | 'propagation' | 'completion' | 'lastDelivery' | 'meanDelay' | 'curve'
+  'coverage' | 'propagation' | 'completion' | 'lastDelivery' | 'deliveryRatio' | 'meanDelay' | 'curve'
 >;
 
+/** Reports whether a node should get a rumor. A vehicle that is absent from the publication on is not a receiver. */
+function isReceiver(node: number, { publishedAt }: RumorRecord, { isPresent }: ReportContext): boolean {
+  return isPresent?.(node, publishedAt, Infinity) ?? true;
+}
+
 /** Computes the figures that describe the latencies of the expected deliveries. */
-function measureLatencies(recorder: Recorder, { upNodes, unsentSources = [] }: ReportContext): Latencies {
+function measureLatencies(recorder: Recorder, context: ReportContext): Latencies {
+  const { upNodes, unsentSources = [] } = context;
   const { published, nodeCount } = recorder.deliveryTable;
   const isUp = new Uint8Array(upNodes.reduce((count, node) => Math.max(count, node + 1), nodeCount));
   for (const node of upNodes) isUp[node] = 1;
@@ -192,7 +202,8 @@ function measureLatencies(recorder: Recorder, { upNodes, unsentSources = [] }: R
     let longest = 0;
     for (let node = 0; node < isUp.length; node++) {
       const latency = recorder.latencyOf(rumor, node);
-      if (latency === undefined || (latency === Infinity && isUp[node] === 0)) continue;
+      if (latency === undefined || (latency === Infinity && (isUp[node] === 0 || !isReceiver(node, rumor, context))))
+        continue;
       longest = Math.max(longest, latency);
       if (latency === Infinity) missing++;
       else {
@@ -214,15 +225,21 @@ function measureLatencies(recorder: Recorder, { upNodes, unsentSources = [] }: R
     propagation: propagationQuantiles(propagationTimes),
     completion: missing === 0 ? lastDelivery : undefined,
     lastDelivery,
+    deliveryRatio: delivered / expected,
     meanDelay: delivered === 0 ? undefined : sum / delivered,
     curve: coverageCurve(latencies, expected),
   };
 }
 
-function measureResidue(rumors: readonly RumorRecord[], { upNodes, unsentSources = [] }: ReportContext): number {
-  const pairs = (rumors.length + unsentSources.length) * upNodes.length;
-  let stored = 0;
-  for (const rumor of rumors) for (const node of upNodes) if (rumor.isStoredAt(node)) stored++;
+function measureResidue(rumors: readonly RumorRecord[], context: ReportContext): number {
+  const { upNodes, unsentSources = [] } = context;
+  let [pairs, stored] = [unsentSources.length * upNodes.length, 0];
+  for (const rumor of rumors)
+    for (const node of upNodes) {
+      if (!isReceiver(node, rumor, context)) continue;
+      pairs++;
+      if (rumor.isStoredAt(node)) stored++;
+    }
   return pairs === 0 ? 0 : (pairs - stored) / pairs;
 }
 
@@ -311,10 +328,8 @@ function maxHops(rumor: RumorRecord): number {
 }
 
 /** Computes the lower bounds. Any subset of the rumors gives valid bounds, so paths use one rumor per publisher. */
-function computeLowerBounds(
-  recorder: Recorder,
-  { upNodes, linkTrace, minDelays, clockError = 0 }: ReportContext,
-): LowerBounds {
+function computeLowerBounds(recorder: Recorder, context: ReportContext): LowerBounds {
+  const { upNodes, linkTrace, minDelays, clockError = 0 } = context;
   const { published } = recorder.deliveryTable;
   const up = new Set(upNodes);
   const bySource = new Map(published.map((rumor) => [rumor.source, rumor]));
@@ -325,11 +340,13 @@ function computeLowerBounds(
     const distances = linkTrace.hopsFrom(source);
     linkTrace.arrivalsFrom(source, publishedAt, minDelays).forEach((arrival, node) => {
       const isDelivered = rumor.firstAcceptedAt(node) !== Infinity;
-      if (arrival === Infinity || !(isDelivered || up.has(node))) return;
+      if (arrival === Infinity || !(isDelivered || (up.has(node) && isReceiver(node, rumor, context)))) return;
       if (isDelivered) hops = Math.max(hops, distances[node] as number);
       ms = Math.max(ms, arrival - Math.max(publishedAt, recorder.joinedAt(node)) - clockError);
     });
   }
-  const payloads = published.reduce((sum, { source }) => sum + up.size - Number(up.has(source)), 0);
+  let payloads = 0;
+  for (const rumor of published)
+    for (const node of upNodes) if (node !== rumor.source && isReceiver(node, rumor, context)) payloads++;
   return { payloads, hops, ms: roundToMicroseconds(ms) };
 }

@@ -6,6 +6,7 @@
 
 import { lowerBound } from '../../core/collections.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
+import type { Presence } from '../scenario/mobility/presence.js';
 import type { Recorder, RumorRecord } from './recorder.js';
 
 /** Length of the window. It is the same in all runs, so that their figures are comparable. */
@@ -39,6 +40,7 @@ export function measureStablePairs(
   recorder: Recorder,
   uptimes: readonly RunningPeriods[],
   cutOffAt: number,
+  isPresent: Presence = () => true,
 ): StablePairsReport {
   const latencies = new Float64Array(recorder.deliveries);
   let [pairs, delivered] = [0, 0];
@@ -47,6 +49,7 @@ export function measureStablePairs(
     uptimes.forEach((periods, node) => {
       const latency = recorder.latencyOf(rumor, node);
       if (latency === undefined || uptimeAfter(periods, rumor.publishedAt) < WINDOW_MS) return;
+      if (!isPresent(node, rumor.publishedAt, rumor.publishedAt + WINDOW_MS)) return;
       pairs++;
       if (latency <= WINDOW_MS) latencies[delivered++] = latency;
     });

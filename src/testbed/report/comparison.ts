@@ -41,6 +41,12 @@ const STABLE_METRICS: readonly ComparisonMetric[] = [
   { name: 'stable delivered', number: 'stableDelivered', isHigherBetter: true },
 ];
 
+/** The figures by which papers compare the routing in networks that may not deliver everything. */
+const ROUTING_METRICS: readonly ComparisonMetric[] = [
+  { name: 'delivery ratio', number: 'deliveryRatio', isHigherBetter: true },
+  { name: 'mean delay', number: 'meanDelay' },
+];
+
 const COMPARISON_METRICS: readonly ComparisonMetric[] = [
   { name: 'time to 50%', number: 'timeTo50' },
   { name: 'time to 95%', number: 'timeTo95' },
@@ -71,12 +77,13 @@ export interface ComparisonRow {
 
 /**
  * Returns one comparison row per metric. The row for residue (undelivered rumors) is omitted if all runs delivered
- * everything, and the rows for stable pairs if there are none.
+ * everything, and the rows for stable pairs if there are none. The routing metrics need a residue or moving nodes.
  */
 export function compareStrategies(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): readonly ComparisonRow[] {
   const hasResidue = strategies.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
   const stable = strategies.some(({ runs }) => hasStablePairs(runs)) ? STABLE_METRICS : [];
-  return [...COMPARISON_METRICS.filter(({ number }) => hasResidue || number !== 'residue'), ...stable].map(
+  const routing = hasResidue || strategies[0].scenario.mobility !== undefined ? ROUTING_METRICS : [];
+  return [...routing, ...COMPARISON_METRICS.filter(({ number }) => hasResidue || number !== 'residue'), ...stable].map(
     (measure) => {
       return {
         measure,

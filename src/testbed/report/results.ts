@@ -121,6 +121,7 @@ const METRIC_ACCESSORS = {
   stablePairs: (report: NetworkReport) => report.stable?.pairs ?? Number.NaN,
   stableDelivered: (report: NetworkReport) => report.stable?.delivered ?? Number.NaN,
   stableMedian: (report: NetworkReport) => report.stable?.median ?? Number.NaN,
+  deliveryRatio: (report: NetworkReport) => report.deliveryRatio,
   residue: (report: NetworkReport) => report.residue,
   rumorsPerDelivery: (report: NetworkReport) => report.perDelivery.rumors,
   packetsPerDelivery: (report: NetworkReport) => report.perDelivery.packets,
@@ -200,7 +201,8 @@ const TIME_METRICS = /^timeTo|Ms$|^(?:completion|lastDelivery|meanDelay|stableMe
 
 /** Formats a value of a metric with its unit. */
 export function formatMetric(name: SummaryMetric, value: number): string {
-  if (name === 'residue' || name === 'stableDelivered') return formatValue(100 * value, '%');
+  if (name === 'residue' || name === 'deliveryRatio' || name === 'stableDelivered')
+    return formatValue(100 * value, '%');
   return formatValue(value, TIME_METRICS.test(name) ? ' ms' : '');
 }
 

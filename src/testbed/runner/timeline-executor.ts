@@ -398,8 +398,8 @@ export class NodePicker {
 
   constructor(private readonly engine: Pick<Engine, 'names' | 'state'>) {}
 
-  /** Returns a random running node, or undefined if no node is up. */
-  pick(random: Random): number | undefined {
+  /** Returns a random running node that is eligible, or undefined if there is none. */
+  pick(random: Random, isEligible = (_node: number): boolean => true): number | undefined {
     const { engine, hashes } = this;
     for (let node = hashes.length; node < engine.names.length; node++)
       hashes.push(fingerprint(engine.names[node] as string));
@@ -409,7 +409,7 @@ export class NodePicker {
     for (let node = 0; node < hashes.length; node++) {
       const hash = hashes[node] as number;
       const rank = threefry(key0, key1, hash, hash / 4_294_967_296);
-      if (rank >= lowest || engine.state(node) !== 'up') continue;
+      if (rank >= lowest || engine.state(node) !== 'up' || !isEligible(node)) continue;
       picked = node;
       lowest = rank;
     }

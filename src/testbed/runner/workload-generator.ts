@@ -3,6 +3,7 @@
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
 import type { Engine } from '../engines/engine.js';
+import type { Presence } from '../scenario/mobility/presence.js';
 import { matchesPatterns } from '../scenario/node-patterns.js';
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 import { type ActionTracker, isNodeDown, NodePicker } from './timeline-executor.js';
@@ -25,7 +26,8 @@ export class WorkloadGenerator {
     private readonly random: Random,
     /** Called if a running node rejects a message. */
     private readonly onFailure: (failure: Error) => void,
-    private readonly track: ActionTracker = () => () => {},
+    private readonly track: ActionTracker,
+    private readonly isPresent: Presence,
   ) {
     this.nodes = new NodePicker(engine);
   }
@@ -84,9 +86,11 @@ export class WorkloadGenerator {
     const { engine } = this;
     const number = ++sender.number;
     const random = sender.random.fork(`${number}`);
-    const node = sender.node ?? this.nodes.pick(random.fork('sender'));
+    const canPublish = (node: number): boolean => this.isPresent(node, engine.time.now, engine.time.now);
+    const node = sender.node ?? this.nodes.pick(random.fork('sender'), canPublish);
     const text = createMessageText(sender.workload, number, random);
-    if (node === undefined || (engine.state(node) !== 'up' && engine.instance(node).failure === undefined)) return;
+    if (node === undefined || !canPublish(node)) return;
+    if (engine.state(node) !== 'up' && engine.instance(node).failure === undefined) return;
     this.submittedCount++;
     this.activeCalls++;
     const onEnd = this.track(node, text);

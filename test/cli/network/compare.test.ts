@@ -309,6 +309,22 @@ end: 900 s
     expect(io.stdout).not.toMatch(NOTE);
     expect(io.stdout).toMatch(/time to 100% +never +14 min 23 s \*/);
     expect(io.stdout).toMatch(/packets per delivery +n\/a +\d/);
+    expect(io.stdout).toMatch(/delivery ratio +0% +100% \*\nmean delay +never +7 min 12 s \*/);
+  });
+
+  test('the routing examples fill a contact with limited bandwidth, and only epidemic routing relays', async () => {
+    file('contacts.txt', 'start_s end_s a b\n1 3 a b\n4 6 b c');
+    const network = `
+mobility: { contacts: contacts.txt }
+links: { bandwidth: 250 kB, delay: 5 ms }
+workload: { from: a, every: 1 ms, size: 1000, messages: 200 }
+settings: { antiEntropy: 0 }
+end: 7 s
+`;
+    const examples = ['epidemic', 'direct'].map((name) => join(ROOT, `examples/strategies/${name}.ts`));
+    const { io } = await run(file('narrow.yaml', network), '--compare', examples.join());
+    expect(io.stdout).toMatch(/delivery ratio +100% \* +50%\n/);
+    expect(io.stdout).toMatch(/rumors per delivery +1 +1 /);
   });
 
   test('a sweep points out anti-entropy, and accepts the flag that it suggests', async () => {

@@ -371,13 +371,24 @@ describe('peerster network check', () => {
     [
       '{ range: 5, move: { positions: trace.txt } }',
       '0 9 9 90 1 0',
-      /: 1 node, .*\n {2}positions in BonnMotion format: 1 node \(0\) until 1 min 30 s\n$/,
+      /: 1 node, .*\n {2}positions in BonnMotion format: 1 node \(0\) from 0 ms until 1 min 30 s\n$/,
     ],
-    ['{ contacts: trace.txt }', '2 CONN a b up', /\n {2}contacts: 2 nodes \(a, b\) until 2,000 ms\n$/],
+    [
+      '{ contacts: trace.txt }',
+      '2 CONN a b up\n3 CONN a b down',
+      /\n {2}contacts: 2 nodes \(a, b\) from 2,000 ms until 3,000 ms\n$/,
+    ],
   ])('network check prints how it has read the trace of %s', async (mobility, trace, summary) => {
     file('trace.txt', trace);
     const { io } = await network('check', file('moving.yaml', `mobility: ${mobility}\nworkload: once\n`));
     expect(io.stdout).toMatch(summary);
+  });
+
+  test('network check prints the times that a churn trace covers', async () => {
+    file('churn.txt', 'time_s node state\n2 n1 down\n5 n1 up');
+    const text = 'nodes: 2\ntopology: line\nchurn: { trace: churn.txt, until: 9 s }';
+    const { io } = await network('check', file('churn.yaml', text));
+    expect(io.stdout).toContain('  churn trace: 1 node (n1) from 2,000 ms until 5,000 ms\n');
   });
 
   test("network check reports a topology file's connected components and ignored attributes", async () => {

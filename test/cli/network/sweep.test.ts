@@ -49,7 +49,7 @@ test('sweep writes one row per run with its parameter values, outcome and failed
   expect(io.stdout).toMatch(/time to 100% +residue +packets per delivery/);
   const [head, ...rows] = table();
   expect(head).toBe(
-    'loss,nodes,seed,outcome,failures,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,packets_per_delivery,bytes_with_headers_per_delivery,strategy_packets_per_delivery,strategy_bytes_with_headers_per_delivery,max_packets_per_node',
+    'loss,nodes,seed,outcome,failures,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,delivery_ratio,residue,rumors_per_delivery,packets_per_delivery,bytes_with_headers_per_delivery,strategy_packets_per_delivery,strategy_bytes_with_headers_per_delivery,max_packets_per_node',
   );
   expect(rows.map((row) => row.split(',').slice(0, 5).join())).toEqual([
     ...['0,3,1,PASS,', '0,3,2,PASS,', '0,4,1,PASS,', '0,4,2,PASS,'],
@@ -303,7 +303,7 @@ test.for([
     expect(io.stdout).toMatch(
       /10 runs, 5 failed; to reproduce the first failure, run: peerster network run .*lab\.yaml --seed 1 .*--set strategy=\.\/strategy\.ts$/m,
     );
-    expect(table().filter((row) => /FAIL,\S*strategy\.ts:1: Error: no idea/.test(String(row)))).toHaveLength(5);
+    expect(table().filter((row) => /FAIL,\S*strategy\.ts:1: Error: no idea/.test(row))).toHaveLength(5);
     expect(readFileSync(join(results(), 'medians.csv'), 'utf8')).toMatch(/^\.\/strategy\.ts,5,0,0,/m);
     expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('5 runs failed');
   },

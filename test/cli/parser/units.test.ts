@@ -130,7 +130,9 @@ describe('units', () => {
   });
 
   test('the header of a churn trace can specify the time unit', () => {
-    expect(parseChurnTrace('time_us node state\n2000 n1 down')).toEqual(parseChurnTrace('2 n1 down'));
+    expect(parseChurnTrace('time_us node state\n2000 n1 down')).toEqual(
+      parseChurnTrace('time_ms node state\n2 n1 down'),
+    );
   });
 
   test('the graph attribute delay_min is not read as a delay in minutes', () => {

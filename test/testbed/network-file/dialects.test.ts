@@ -171,6 +171,9 @@ function latencyMatrix(dialect: Dialect, random: Random): Sample {
   };
 }
 
+/** Returns the `columns` key that a trace without a header needs. */
+const stateColumns = ({ hasHeader }: Dialect, ...columns: string[]) => (hasHeader ? {} : { columns });
+
 function positionTrace(dialect: Dialect): Sample {
   const paths = dialect.names.map((node, at) => ({ node, waypoints: [1_500 * at, at - 0.5, 7] }));
   const rows = paths.map(({ node, waypoints: [at = 0, ...place] }) => [
@@ -180,7 +183,7 @@ function positionTrace(dialect: Dialect): Sample {
   ]);
   return {
     text: writeColumns(['time_s', 'node', 'x', 'y'], rows, dialect),
-    parse: (text) => parsePositionTrace(text).paths,
+    parse: (text) => parsePositionTrace(text, undefined, {}, stateColumns(dialect, 'time_ms', 'node', 'x', 'y')).paths,
     expected: paths,
   };
 }
@@ -191,7 +194,8 @@ function contactTrace(dialect: Dialect): Sample {
   const rows = others.map((node, at) => [unit * 2 * at, unit * (2 * at + 1), first, node]);
   return {
     text: writeColumns(['start_s', 'end_s', 'node1', 'node2'], rows, dialect),
-    parse: (text) => parseContactTrace(text).entries,
+    parse: (text) =>
+      parseContactTrace(text, undefined, {}, stateColumns(dialect, 'start_ms', 'end_ms', 'a', 'b')).entries,
     expected: others.flatMap((node, at) => [
       { at: 3_000 * at, action: { do: 'link', ends: [first, node] } },
       { at: 3_000 * at + 1_500, action: { do: 'unlink', ends: [first, node] } },
@@ -203,7 +207,7 @@ function churnTrace(dialect: Dialect): Sample {
   const rows = dialect.names.map((node, at) => [(dialect.hasHeader ? 1.5 : 1_500) * at, node, 'down']);
   return {
     text: writeColumns(['time_s', 'node', 'state'], rows, dialect),
-    parse: parseChurnTrace,
+    parse: (text) => parseChurnTrace(text, undefined, {}, stateColumns(dialect, 'time_ms', 'node', 'state')),
     expected: dialect.names.map((node, at) => ({ at: 1_500 * at, action: { do: 'crash', nodes: [node] } })),
   };
 }

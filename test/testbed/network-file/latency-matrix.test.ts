@@ -52,7 +52,7 @@ test('parseLatencyMatrix skips a footer and an empty column, but keeps a node wi
 });
 
 test.each([
-  [',a,b\na,0,5\nb,5,0\nMean,5,5', 'rows without a column are treated as nodes: "Mean"'],
+  [',a,b\na,0,5\nb,5,0\nTypical,5,5', 'rows without a column are treated as nodes: "Typical"'],
   [',a,b,max\na,0,5,5\nb,5,0,5', 'columns without a row are treated as nodes: "max"'],
   [';a;b;Overall\na;0;5;5\nb;5;0;5\nOverall;5;5;10,0', 'only "Overall" has a latency to itself'],
   [',a,b\na,0.1,5\nb,5,0.1', undefined],
@@ -71,6 +71,8 @@ test.each([
   ['0\n5 0\n7 9 0', 'line 1: expected 3 values'],
   [',a,b\nc,0,5\nd,5,0', 'no row has the name of a column'],
   [',a,b,Total\na,0,5,5\nb,5,0,5\nTotal,5,5,10', '"Total" is not a node'],
+  [',a,b\na,0,5\nb,5,0\nAverage,5,5', '"Average" is not a node'],
+  [',a,b,mean\na,0,5,5\nb,5,0,5', '"mean" is not a node'],
   ['RTT,\n0,5\n5,0', 'line 1: "RTT," may be a title'],
   [';a;b\na;0;1.200\nb;10,5;0', 'line 2: "a;0;1.200" has a point in a number, but the file has decimal commas'],
   ['a a\n0 5\n5 0', 'duplicate node name "a"'],
@@ -120,8 +122,8 @@ test.each([
   expect(() => parseGraph(text)).toThrow(message);
 });
 
-test('parseChurnTrace rejects Unix timestamps in microseconds unless the header names the unit', () => {
+test('parseChurnTrace reads Unix timestamps in microseconds only if the header names the unit', () => {
   const lines = '1700000000000000 n1 down\n1700000001000000 n1 up';
-  expect(() => parseChurnTrace(lines)).toThrow('time_us node state');
+  expect(() => parseChurnTrace(lines)).toThrow('the table does not name its columns');
   expect(parseChurnTrace(`time_us node state\n${lines}`).map(({ at }) => at)).toEqual([0, 1_000]);
 });

@@ -6,6 +6,7 @@ import { parseContactTrace } from '../../../src/testbed/network-file/contact-fil
 import { parsePositionTrace } from '../../../src/testbed/network-file/movement-files.js';
 import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/network-file/write/network-file.js';
+import { catchError } from '../../../src/testbed/scenario/catch-error.js';
 import { PathPosition } from '../../../src/testbed/scenario/mobility/geometry.js';
 import { planScenario } from '../../../src/testbed/scenario/plan-scenario.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
@@ -14,7 +15,8 @@ import { runToCompletion } from '../../../src/testbed/scenario/topology/incremen
 const POSITIONS = 'mobility: { range: 100, move: { positions: trace } }';
 const CONTACTS = 'mobility: { contacts: trace }';
 
-const read = (yaml: string, trace: string) => parseNetworkFile(`workload: once\n${yaml}`, 'net.yaml', () => trace);
+const read = (yaml: string, trace: string, once = '0') =>
+  parseNetworkFile(`workload: { once: ${once} }\n${yaml}`, 'net.yaml', () => trace);
 
 /** Returns the initial links and the link changes of a scenario as text. */
 function linksOf(scenario: Scenario): string[] {
@@ -59,6 +61,30 @@ const FERRY = [
   ['BonnMotion', POSITIONS, '0.0 0.0 0.0\n0.0 50.0 0.0 2.0 50.0 0.0 22.0 1.05E3 0.0\n0.0 1000.0 0.0\n', '0.0 1000'],
   ['BonnMotion in 3D', POSITIONS, '#3D\n0 0 0 5\n0 50 0 5 2 50 0 5 22 1050 0 9\n0 1000 0 5\n', '0 1000 0'],
   ['SUMO', POSITIONS, fcd({ 0: ferryAt(50), 2: ferryAt(50), 22: ferryAt(1_050) }), '</fcd-'],
+  [
+    "SUMO's CSV",
+    POSITIONS,
+    `timestep_time;vehicle_id;vehicle_x;vehicle_y;vehicle_speed\n${[
+      [25_200, 50],
+      [25_202, 50],
+      [25_222, 1_050],
+    ]
+      .map(([time, x]) => `${time};0;0;0;0\n${time};1;${x};0;9\n${time};2;1000;0;0\n`)
+      .join('')}`,
+    '25222;2;1000;0',
+  ],
+  [
+    'a table with "columns"',
+    POSITIONS.replace('trace', 'trace, columns: [node, time_s, _, x, y]'),
+    '0 0 9 0 0 9\n1 0 9 50 0 9\n2 0 9 1000 0 9\n1 2 9 50 0 9\n1 22 9 1050 0 9\n',
+    '1 22 9 10',
+  ],
+  [
+    "the ONE's EventLogReport",
+    CONTACTS,
+    '0.0 C 0 M1\n0.0 CONN 0 1 up\n0.1 S 0 1 M1\n0.30000000000000004 DE 0 1 M1 R\n3.1 CONN 0 1 down\n4.0 DR 0 M1\n19.0 CONN 1 2 up\n',
+    '19.0 CONN 1',
+  ],
   ['CONN lines', CONTACTS, '0.00 CONN 0 1 up\n3.10 CONN 1 0 down\n19.00 CONN 1 2 up\n', '19.00 CONN 1 2 u'],
   ['a table of contacts', CONTACTS, 'start_s,end_s,a,b\n0,3.1,0,1\n19,99,1,2\n', '19,99,1'],
 ] as const;
@@ -132,14 +158,33 @@ describe('parsePositionTrace', () => {
     const { paths } = parsePositionTrace(
       fcd({ '00:01:00': `${vehicle('a&#38;b', 1)}<person y='2' x='1' id='a&amp;b'/>` }),
     );
-    expect(paths.map(({ node, waypoints }) => [node, waypoints[3]])).toEqual([
-      ['a&b', 60_000],
-      ['person_a&b', 60_000],
+    expect(paths.map(({ node, waypoints }) => [node, waypoints[1]])).toEqual([
+      ['a&b', 1],
+      ['person_a&b', 1],
     ]);
   });
 
+  test.each([
+    fcd({ 25_200: '', 25_201: vehicle('a', 0), 25_202: vehicle('a', 10), 25_203: '' }),
+    'timestep_time;vehicle_id;vehicle_x;vehicle_y\n07:00:00;;;\n07:00:01;a;0;0\n07:00:02;a;10;0\n07:00:03;;;',
+    'time;id;x;y;angle;type\n25200;;;;;\n25201;a;0;0;9;car\n25202;a;10;0;9;car\n',
+    'timestep_time,vehicle_id,vehicle_x,vehicle_y,person_id,person_x,person_y\n5,,,,,,\n6,,,,a,0,0\n7,,,,a,10,0',
+  ])('floating car data counts from its first time step: %j', (trace) => {
+    expect(follow(trace, 0.9, 1, 1.5, 2, 2.1).join(' ')).toBe('absent 0,0 5,0 10,0 absent');
+  });
+
+  test('the options that SUMO writes with --write-metadata are skipped', () => {
+    const options = '<metadata><fcd-output.attributes value="x,y"/><fcd-output.geo value="False"/></metadata>';
+    expect(follow(fcd({ 0: vehicle('a', 7) }).replace('<timestep', `${options}<timestep`), 0)).toEqual(['7,0']);
+  });
+
+  test('the speed of a setdest with a height includes the climb', () => {
+    const trace = `${START}$node_(0) set Z_ 10\n${at(0, 'setdest 30 0 50 10')}${at(5, 'setdest 60 0 50 10')}`;
+    expect(follow(trace, 2.5, 5, 6)).toEqual(['15,0', '30,0', '40,0']);
+  });
+
   test('the column "x" is preferred to a column whose name starts with it', () => {
-    expect(follow('time,node,x_speed,y_speed,x,y\n0,a,8,9,1,2', 0)).toEqual(['1,2']);
+    expect(follow('time_s,node,x_speed,y_speed,x,y\n0,a,8,9,1,2', 0)).toEqual(['1,2']);
   });
 
   test('a long table keeps its header, its quoted fields and its line numbers throughout', () => {
@@ -149,24 +194,30 @@ describe('parsePositionTrace', () => {
     expect(() => follow(`${trace}0,1000,a,far`)).toThrow('line 2002: invalid x "far"');
   });
 
-  test.each(['0.5, 1, 10, 20, 0', '0.5;a;1;2', '0.5\ta\t1\t2\t3\t4', '| 0.5 | a | 1 | 2 | 3 |', '500 a 1 2 3'])(
-    'the header that the error advises for %j makes the table valid',
-    (row) => {
-      let header: string | undefined;
-      try {
-        parsePositionTrace(row);
-      } catch (error) {
-        header = /add the header line "([^"]+)"/.exec((error as Error).message)?.[1];
-      }
-      expect(parsePositionTrace(`${header}\n${row}`).paths).toHaveLength(1);
-    },
-  );
+  test.each([
+    '0.5, 1, 10, 20, 0',
+    '0.5;a;10;20',
+    '0.5\ta\t10\t20\t3\t4',
+    '| 0.5 | a | 10 | 20 | 3 |',
+    '0.5 1 10 20 0 7\n0.5 2 10 20 0 7',
+    '#Node Time X Y\n1 0.5 10 20',
+    'speed,y,x,id,time\n3,20,10,a,0.5',
+    'when,who,east,north\n0.5,a,10,20',
+  ])('the table %j is refused with the key that makes it valid', (trace) => {
+    const [, key] = /"(columns: .*?)"/.exec(catchError(() => read(POSITIONS, trace))?.message ?? '') ?? [];
+    const { mobility } = read(POSITIONS.replace('trace', `trace, ${key}`), trace, '1 s');
+    expect(mobility?.movements).toMatchObject([
+      { paths: expect.arrayContaining([{ node: expect.any(String), waypoints: [500, 10, 20] }]) },
+    ]);
+  });
 
   test.each([
-    ['0 n1 1', 'line 1: "0 n1 1" must have a time, a node, x and y'],
-    ['0 n1 1 far', 'line 1: invalid y "far": must be a number'],
-    ['# head\n5 n1 1 1\n5 n1 2 2', 'line 3: n1 has a position at 5 ms after a position at 5 ms; sort the'],
-    ['time,node,x,y\n0.5,a,1,1', 'if the times are in seconds, rename the column "time" to "time_s"'],
+    ['time_ms node x y\n0 n1 1', 'line 2: "0 n1 1" must have a time, a node, x and y'],
+    ['time_ms node x y\n0 n1 1 far', 'line 2: invalid y "far": must be a number'],
+    ['# time_ms node x y\n5 n1 1 1\n5 n1 2 2', 'line 3: n1 has a position at 5 ms after a position at 5 ms; sort the'],
+    ['# time_s node x y\n5 n1 1 1\n6 n 2 2 2', 'line 3: "6 n 2 2 2" has more columns than the first row'],
+    ['time,node,x,y\n0.5,a,1,1', 'has no time unit; if the times are in seconds, rename it to "time_s"'],
+    ['timestep_time;vehicle_id;vehicle_speed\n0;a;1', 'must have the columns vehicle_id, vehicle_x and vehicle_y'],
     ['# nothing', 'the trace has no positions'],
     ['$node_(0) set X_ 1', 'line 1: node 0 has only one initial coordinate'],
     [START + at(1, 'setdest 1 1 -1'), 'line 3: invalid speed -1'],
@@ -183,6 +234,11 @@ describe('parsePositionTrace', () => {
     ['<routes/>', "line 1: this XML file is not SUMO's floating car data"],
     [fcd({ 0: '<vehicle id="a" speed="1"/>' }), /^line 5: .* lacks the attribute "x"/],
     ['<!-- <fcd-output.geo value="true"/> -->\n<fcd-export/>', 'run SUMO without --fcd-output.geo'],
+    ['<!-- <fcd-output.geo value="1"/> -->\n<fcd-export/>', 'run SUMO without --fcd-output.geo'],
+    [
+      "<fcd-export><metadata><fcd-output.geo value='Yes'/></metadata></fcd-export>",
+      'run SUMO without --fcd-output.geo',
+    ],
     ['1 CONN 1 2 up', 'use it as "mobility: { contacts: FILE }"'],
   ])('%j is rejected', (text, message) => {
     expect(() => parsePositionTrace(text)).toThrow(message);
@@ -193,21 +249,46 @@ describe('parseContactTrace', () => {
   test.each([
     'start_s end_s node1 node2\n4 6 a b\n1 3 a b\n2 4 b a',
     'Source,Target,Start time (ms),End time (ms)\na,b,1000,6000\na,b,2000,3000',
-    '1 CONN a b up wifi\n2 CONN b a UP radio\n3 CONN a b down wifi\n4 CONN a b down\n4 CONN a b up\n6 CONN a b down',
+    '1 CONN a b up wifi\n2 CONN b a UP radio\n3 CONN a b down wifi\n6 CONN a b down radio',
+    '1 CONN a b up\n3 CONN a b down\n3 CONN a b up\n4 CONN a b up\n4 CONN a b down\n6 CONN a b down',
   ])('two nodes are linked while any of their contacts is open: %j', (trace) => {
     const scenario = read(CONTACTS, trace);
     expect([linksOf(scenario), scenario.notes]).toEqual([['1000 link a-b', '6000 unlink a-b'], []]);
   });
 
   test('the events without an effect get notes', () => {
-    const trace = '0 C M1 a b 100\n1 CONN a b down\n2 CONN a b up\n2 CONN a b down\n3 CONN a b up';
+    const trace =
+      '0 C M1 a b 100\n1 CONN a b down\n2 CONN a b down\n2 CONN a b up\n3 CONN a b up\n4 CONN b a up\n5 CONN a b down\n6 CONN a a up';
     const scenario = read(CONTACTS, trace);
-    expect(linksOf(scenario)).toEqual(['3000 link a-b']);
+    expect(linksOf(scenario)).toEqual(['3000 link a-b', '5000 unlink a-b']);
     expect(scenario.notes).toEqual([
       'trace: ignored 1 message event; use "workload" to publish messages',
+      'trace: skipped 1 contact of a device with itself',
+      'trace: ignored 1 "up" event during an open contact',
       'trace: ignored 1 "down" event without an open contact',
       'trace: ignored 1 contact without a duration',
     ]);
+  });
+
+  test.each([
+    ['columns: [time_s, node1, node2], duration: 20 s', '20\t3\t4\tred\tblue\n40\t4\t3\tblue\tred', 60_000],
+    ['duration: 20 s', 't_s,i,j\n20,3,4\n40,3,4', 60_000],
+    ['columns: [node1, node2, start_s, end_s]', '3 4 20 20 1 0\n3 3 30 30 1 0', 21_000],
+    ['columns: [node1, node2, start_s, end_s], duration: 5 s', 'a b from to\n3 4 20 20', 25_000],
+  ])('with %j, the sightings %j last as long as stated', (keys, trace, end) => {
+    expect(linksOf(read(`mobility: { contacts: trace, ${keys} }`, trace))).toEqual([
+      '20000 link 3-4',
+      `${end} unlink 3-4`,
+    ]);
+  });
+
+  test('a list of nodes selects the participants', () => {
+    const scenario = read(`nodes: [a, b, z]\n${CONTACTS}`, 'start_s end_s a b\n1 2 a b\n1 9 a c\n3 4 c d');
+    expect(linksOf(scenario)).toEqual(['1000 link a-b', '2000 unlink a-b']);
+    expect(scenario).toMatchObject({
+      mobility: { until: 2_000 },
+      notes: ['omitted 2 devices that "nodes" does not list: c, d'],
+    });
   });
 
   test('Unix timestamps count from the first contact', () => {
@@ -221,10 +302,11 @@ describe('parseContactTrace', () => {
   });
 
   test.each([
-    ['5 3 a b', 'line 1: "5 3 a b" ends before it starts'],
-    ['1 2 a a', 'line 1: "1 2 a a" is a contact of a with itself'],
-    ['0.5,2,a,b,1.5', 'add the header line "start_s,end_s,node1,node2,extra1"'],
-    ['1 2 100 200 1 0', 'extra2", with the names in the order of your columns'],
+    ['start_s end_s a b\n5 3 a b', 'line 2: "5 3 a b" ends before it starts'],
+    ['start_s end_s a b\n1 2 a a', 'the trace has no contacts between two different nodes'],
+    ['1 2 100 200 1 0', 'add "columns: [start_s, end_s, node1, node2]" or "columns: [time_s, node1, node2]"'],
+    ['start,end,node1,node2\n0,300,a,b', 'the column "start" has no time unit'],
+    ['time_s a b\n20 a b', 'line 2: "20 a b" is a sighting without an end; add its duration'],
     ['start,end,node1\n1,2,a', 'lacks the column "node2"'],
     ['', 'the trace has no contacts'],
   ])('%j is rejected', (text, message) => {
@@ -244,6 +326,17 @@ describe('a network file with a trace', () => {
     expect(read(yaml, TABLE)).toMatchObject({ nodes: [{ name: '9' }, { name: '10' }], mobility: { until }, end });
   });
 
+  test.each([
+    [POSITIONS, 'time_s node x y\n25200 a 0 0\n25200 b 500 0'],
+    [POSITIONS, '$node_(0) set X_ 0\n$node_(0) set Y_ 0\n$ns_ at 25200 "$node_(0) setdest 9 9 1"'],
+    [POSITIONS, fcd({ 0: '', 25_200: vehicle('a', 0) })],
+    [CONTACTS, '25200 CONN a b up'],
+  ])('a workload that ends before the trace begins is refused with a start that works: %j, %j', (yaml, trace) => {
+    const { message = '' } = catchError(() => read(yaml, trace)) ?? {};
+    expect(message).toContain('the workload ends at 0 ms, before the trace begins at 7 h 0 min');
+    expect(read(yaml, trace, /"start: (.*?)"/.exec(message)?.[1]).workload).toMatchObject([{ start: 25_200_000 }]);
+  });
+
   test('the error for an invalid node name in a trace points at the mobility key', () => {
     expect(() => read(CONTACTS, '1 CONN a* b up')).toThrow('net.yaml:2:1: invalid node name "a*"');
   });
@@ -259,12 +352,12 @@ describe('a network file with a trace', () => {
     ['', TABLE, [expect.stringMatching(/1 of 2 nodes .* 10 from 0 to 200000 ms.*churn trace/)]],
     [
       '',
-      '0 9 0 9 0 9\n0 a 0 0\n5 b 0 0\n9 a 1 0\n9 b 1 0',
+      '0 9 0 9 0 9\n0 a 0 0\n5 b 0 0\n9 a 1 0\n9 b 200 0',
       [expect.stringMatching(/b from 5000 to 9000 ms.*keep gossiping/)],
     ],
     ['end: 100 s', TABLE, []],
     ['', FERRY[1][2], []],
-    ['', '0 1 5 5 6 6\n1 1 5 5 6 6', [expect.stringContaining('read as a BonnMotion file')]],
+    ['', 'time_s node x y\n0 a 6.56 46.52\n0 b 6.63 46.51', [expect.stringMatching(/always linked; .* degrees/)]],
   ])('a note reports doubtful positions within the run: %j, %j', (keys, trace, notes) => {
     expect(read(`${POSITIONS}\n${keys}`, trace).notes).toEqual(notes);
   });
@@ -275,6 +368,9 @@ describe('a network file with a trace', () => {
       '3:13: the contact trace refers to unknown node "0"; add it to "nodes", or remove "nodes"',
     ],
     ['mobility: { contacts: trace, range: 5 }', '"range" cannot be combined with "contacts"'],
+    [`nodes: [a, "1"]\n${CONTACTS}`, '2:1: the trace has no contact between two of these nodes; it names 0, 1'],
+    ['mobility: { contacts: trace, duration: 5 s }', '"duration" apply only to a table'],
+    ['mobility: { range: 5, columns: [time_s] }', 'put "columns" next to "positions"'],
     ['mobility: { range: 5 }', '"mobility" requires "range" and "move", or "contacts"'],
     [`${CONTACTS}\ntimeline: { at: 1 s, link: ["0", "1"] }`, 'changes the links of a moving node'],
     [

@@ -287,10 +287,10 @@ overrides:
   test('churn and node positions can be loaded from trace files', () => {
     const files: Readonly<Record<string, string>> = {
       'seen.txt': '5 ann down\n9 ann up',
-      'road.txt': '0 bob 0 0\n10 bob 5 5',
+      'road.txt': 'time_ms node x y\n0 bob 0 0\n10 bob 5 5',
     };
     const { churn, mobility } = parseNetworkFile(
-      'nodes: [ann, bob]\ntopology: []\nchurn: {trace: seen.txt, until: 1 s}\nmobility: {range: 9, until: 1 s, move: {positions: road.txt}}',
+      'nodes: [ann, bob]\ntopology: []\nchurn: {trace: seen.txt, columns: [time_ms, node, state], until: 1 s}\nmobility: {range: 9, until: 1 s, move: {positions: road.txt}}',
       'net.yaml',
       (path) => files[path] ?? '',
     );

@@ -74,7 +74,7 @@ describe('formatNetworkFile', () => {
 
   test('formatNetworkFile inlines the events of a churn trace into the timeline', () => {
     const text = `${SMALL}churn: {trace: trace.txt, until: 5 s}`;
-    const scenario = parseNetworkFile(text, 'net.yaml', () => '1000 ann down\n2000 ann up\n');
+    const scenario = parseNetworkFile(text, 'net.yaml', () => 'time_ms node state\n1000 ann down\n2000 ann up\n');
     expect(read(formatNetworkFile(scenario)).timeline).toEqual([
       { at: 1_000, action: { do: 'crash', nodes: ['ann'] } },
       { at: 2_000, action: { do: 'restart', nodes: ['ann'], memory: 'lost' } },

@@ -174,6 +174,9 @@ function formatMetricsTable(strategy: ScenarioRuns): string[] {
     ['last delivery time', 'lastDelivery', undefined],
     ...(hasStablePairs(strategy.runs) ? stable : []),
     ['max hops', 'maxHops', 'lowerBoundHops'],
+    ...(strategy.runs.some(({ report }) => report.residue > 0)
+      ? [['delivery ratio', 'deliveryRatio', undefined] as const]
+      : []),
     ['residue', 'residue', undefined],
     ['rumors per delivery', 'rumorsPerDelivery', 1],
     ['redundancy', 'redundancy', undefined],

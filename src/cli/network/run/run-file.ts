@@ -24,7 +24,7 @@ import {
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
 import { summarizeRuns } from '../../../testbed/runner/run-all.js';
 import type { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
-import { lastTimeOf, namedNodesOf } from '../../../testbed/scenario/mobility/plan-mobility.js';
+import { firstTimeOf, lastTimeOf, namedNodesOf } from '../../../testbed/scenario/mobility/plan-mobility.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -418,16 +418,27 @@ export async function checkNetworkFile(file: string, io: Io): Promise<void> {
   for (const note of collectScenarioNotes(scenario)) io.err(`note: ${note}\n`);
 }
 
-/** Describes each movement trace, so that users can see whether its format and its columns were detected correctly. */
-function describeTraces({ mobility }: Scenario): string {
-  const lines = (mobility?.movements ?? []).map((movement) => {
+/** Describes each trace, so that users can see whether its format, its columns and its times were read as they meant. */
+function describeTraces({ mobility, churn }: Scenario): string {
+  const describe = (title: string, nodes: readonly string[], firstMs = 0, lastMs = 0): string =>
+    `  ${title}: ${formatCount(nodes.length, 'node')} (${formatNames(nodes)}) from ${formatElapsed(firstMs)} until ${formatElapsed(lastMs)}\n`;
+  const moves = (mobility?.movements ?? []).map((movement) => {
     const format = movement.kind === 'scripted' ? movement.trace : undefined;
     if (format === undefined && movement.kind !== 'contacts') return '';
     const title = format === undefined ? 'contacts' : `positions in ${format} format`;
-    const [nodes, lastMs] = [namedNodesOf(movement), lastTimeOf({ movements: [movement], step: 1 })];
-    return `  ${title}: ${formatCount(nodes.length, 'node')} (${formatNames(nodes)}) until ${formatElapsed(lastMs)}\n`;
+    return describe(
+      title,
+      namedNodesOf(movement),
+      firstTimeOf(movement),
+      lastTimeOf({ movements: [movement], step: 1 }),
+    );
   });
-  return lines.join('');
+  const outages = churn.map((each) => {
+    if (each.kind !== 'trace') return '';
+    const times = each.entries.map(({ at }) => each.from + at).sort((a, b) => a - b);
+    return describe('churn trace', each.nodes, times[0], times.at(-1));
+  });
+  return [...moves, ...outages].join('');
 }
 
 /** Describes the first link of a list of links, so that users can see whether a graph file was read as they meant it. */

@@ -30,6 +30,7 @@ import {
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario/scenario-node.js';
 import type { LinkWithProperties } from '../../scenario/topology/links.js';
 import type { ArrivalProcess, Workload } from '../../scenario/workload.js';
+import { selectContacts } from '../contact-files.js';
 import { estimateGraph, parseGraph } from '../graphs/graph-file.js';
 import { parseLatencyMatrix } from '../graphs/latency-matrix.js';
 import { hasLinkProperties } from '../graphs/named-graph.js';
@@ -282,7 +283,7 @@ const COMMON = {
   from: {
     shape: nodeNames,
     description:
-      'Nodes that publish messages. Each node publishes at the given rate. By default, each message is published by a random running node.',
+      'Nodes that publish messages. Each node publishes at the given rate. By default, each message is published by a random running node. A vehicle of floating car data publishes only while the trace lists it.',
   },
   start: { shape: duration, description: 'Time at which the workload starts. Default: 0.' },
   until: { shape: duration, description: 'Time after which no more messages are published.' },
@@ -461,7 +462,7 @@ const fields = record('a network definition', {
   nodes: {
     shape: nodes,
     description:
-      'Number of nodes, or a list of node names. Default: the nodes of the topology file, and the nodes that the paths or the traces of `mobility` name.',
+      'Number of nodes, or a list of node names. Default: the nodes of the topology file, and the nodes that the paths or the traces of `mobility` name. A list of names selects the participants of a contact trace.',
   },
   topology: {
     shape: topology,
@@ -549,6 +550,10 @@ export const network: YamlSchema<Scenario> = transform(
           'random movement never ends; set "until" in "mobility", or the top-level "end" key',
           ['mobility'],
         );
+      if (keys !== undefined && isSeq(context.resolve((node as YAMLMap).get('nodes', true) as Node | undefined))) {
+        const error = catchError(() => selectParticipants(keys, context));
+        if (error !== undefined) return void context.addProblemOf(keys, error.message, ['nodes']);
+      }
       const conflict = keys && findModeConflict(keys);
       if (keys === undefined || conflict === undefined) return keys;
       return void context.addProblemOf(keys, conflict, findConflictingKeys(keys));
@@ -558,6 +563,17 @@ export const network: YamlSchema<Scenario> = transform(
 );
 
 type ParsedKeys = NonNullable<ReturnType<typeof fields.read>>;
+
+/** Limits a contact trace to the nodes that the file lists by name. */
+function selectParticipants({ mobility, nodes = [] }: ParsedKeys, context: ParseContext): void {
+  const [trace] = mobility?.movements ?? [];
+  if (trace?.kind !== 'contacts') return;
+  const listed = nodes.map(({ name }) => name);
+  Object.assign(
+    trace,
+    selectContacts(trace, listed, (note) => context.notes.push(note)),
+  );
+}
 
 function isMovementEndless({ mobility, end }: ParsedKeys): boolean {
   if (mobility === undefined || (mobility.until ?? end) !== undefined) return false;

@@ -56,27 +56,41 @@ import type { YamlSchema } from '../schema/shape.js';
 import { duration, linkDelayRange } from '../schema/units.js';
 import { type VariantKind, variant, variantKinds } from '../schema/variant.js';
 import type { TraceTimeOrigin } from '../text-rows.js';
-import { parseChurnTrace } from '../traces.js';
+import { parseChurnTrace, type TraceOptions } from '../traces.js';
 import { readYamlSnippet } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 
-/** Returns a schema that reads a file path, and parses that trace with `parse`. `title` describes the file in errors. */
+/** Loads a trace. If the trace is invalid, adds a problem to the network file and returns undefined. */
+type LoadTrace<T> = (options: TraceOptions) => T | undefined;
+
+/**
+ * Returns a schema that reads the path of a trace. The caller loads the trace when it has read the keys next to the path.
+ * `title` describes the file in errors.
+ */
 function traceFile<T>(
   title: string,
-  parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin) => T,
+  parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin, options: TraceOptions) => T,
   estimate = (content: string): number => estimateTable(content, 'trace'),
-): YamlSchema<T> {
+): YamlSchema<LoadTrace<T>> {
   return {
     title: `the path to ${title}, relative to this file`,
     schema: text.schema,
     read(node, context) {
       const path = text.read(node, context);
       if (path === undefined) return undefined;
-      return context.include(path, node, (content, addNote, clock) => {
-        context.reserveHeap(estimate(content));
-        return parse(content, addNote, clock);
-      });
+      return (options) =>
+        context.include(path, node, (content, addNote, clock) => {
+          context.reserveHeap(estimate(content));
+          return parse(content, addNote, clock, options);
+        });
     },
+  };
+}
+
+function columnsField(example: string): Field<readonly string[]> {
+  return {
+    shape: listOf(text, `a list of column names, for example ${example}`),
+    description: `Names of the columns of the table, in their order and with the unit of time, for example \`${example}\`. Required unless the table's header states both. Use \`_\` to skip a column. Further columns are ignored.`,
   };
 }
 
@@ -371,7 +385,9 @@ export function writeAssertion(assertion: Assertion): unknown {
 
 const RESTARTING = ['from', 'nodes', 'memory'];
 
-const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
+const CHURN_KEYS = { ...toYamlMapFields(CHURN_FIELDS), columns: columnsField('[time_s, node, state]') };
+
+const entry = variant('a churn entry', CHURN_KEYS, {
   sessions: {
     ...CHURN_KINDS.sessions,
     shape: schemaForFieldMap('the "sessions" map', CHURN_KINDS.sessions.fields),
@@ -393,23 +409,26 @@ const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
     with: ['from', 'nodes'],
   },
   trace: {
-    shape: transform(traceFile('a churn trace', parseChurnTrace), (entries) => {
-      const names = entries.flatMap(({ action }) => ('nodes' in action ? action.nodes : []));
-      return { entries, nodes: [...new Set(names)] };
-    }),
+    shape: traceFile('a churn trace', parseChurnTrace),
     description:
-      'Path to a trace file in which each line has a time, a node and "up" or "down", for example "1000 n1 down". Times are in milliseconds unless a header line such as "time_s node state" sets the unit.',
-    with: ['from', 'memory'],
+      'Path to a table in which each row has a time, a node and "up" or "down", for example "1.5 n1 down" below the header "time_s node state".',
+    with: ['from', 'memory', 'columns'],
   },
 });
 
-export const churn: YamlSchema<readonly Churn[]> = listOf(
-  transform(
-    entry,
-    ({ kind, value, common }) => ({ ...defaultFieldValues(CHURN_FIELDS), ...common, kind, ...value }) as Churn,
-  ),
-  'one or more churn entries',
-);
+export const churn: YamlSchema<readonly Churn[]> = listOf(transform(entry, toChurn), 'one or more churn entries');
+
+function toChurn({
+  kind,
+  value,
+  common: { columns, ...common },
+}: NonNullable<ReturnType<typeof entry.read>>): Churn | undefined {
+  const shared = { ...defaultFieldValues(CHURN_FIELDS), ...common, kind };
+  if (kind !== 'trace') return { ...shared, ...value } as Churn;
+  const entries = value({ columns });
+  const names = entries?.flatMap(({ action }) => ('nodes' in action ? action.nodes : []));
+  return entries && ({ ...shared, entries, nodes: [...new Set(names)] } as Churn);
+}
 
 /**
  * Formats a random churn model. Churn traces are not supported here, because their events are written to the timeline
@@ -441,18 +460,19 @@ const path = record('a path', {
 
 const movement = variant(
   'a movement',
-  {},
+  { columns: columnsField('[time_s, node, x, y]') },
   {
-    paths: { shape: listOf(path), description: 'Moves each node along an explicit path.' },
+    paths: { shape: listOf(path), description: 'Moves each node along an explicit path.', with: [] },
     positions: {
       shape: traceFile('a position trace', parsePositionTrace, (content) => estimateTrace(content, 'positionLines')),
       description:
-        'Path to a movement file of ns-2, BonnMotion or the ONE simulator, to floating car data of SUMO, or to a table in which each line has a time, a node, x and y, for example "1000 car1 20 5". In a table, times are in milliseconds unless a header line such as "time_s node x y" sets the unit. See docs/guides/move-nodes.md.',
+        'Path to a movement file of ns-2, BonnMotion or the ONE simulator, to floating car data of SUMO, or to a table in which each line has a time, a node, x and y, for example "1.5 car1 20 5" below the header "time_s node x y". See docs/guides/move-nodes.md.',
     },
     randomWaypoint: {
       shape: schemaForFieldMap('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
       description:
         'Uses the random waypoint model, in which each node repeatedly picks a random destination, moves there and pauses.',
+      with: [],
     },
   },
 );
@@ -463,25 +483,38 @@ const mobilityKeys = record('a mobility configuration', {
   contacts: {
     shape: traceFile('a contact trace', parseContactTrace, (content) => estimateTrace(content, 'contactLines')),
     description:
-      'Path to a contact trace, which replaces `range`, `step` and `move`. The file has the CONN lines of the ONE simulator, or is a table with a header line such as "start_s end_s node1 node2". Two nodes are linked while any of their contacts is open.',
+      'Path to a contact trace, which replaces `range`, `step` and `move`. The file has the CONN lines of the ONE simulator, or is a table with the columns "start_s end_s node1 node2", or a table of sightings with the columns "time_s node1 node2". Two nodes are linked while any of their contacts is open.',
+  },
+  columns: columnsField('[time_s, node1, node2]'),
+  duration: {
+    shape: checked(duration, (ms) => (ms > 0 ? undefined : '"duration" must be greater than 0')),
+    description:
+      'Duration of each sighting in a table of contacts. Required if the table has only one time per row. Otherwise, it applies to the rows whose start equals their end, and the default is 1 s.',
   },
 });
 
 /** Parses the `mobility` key. The default of `until` depends on other keys, so the caller sets it. */
 export const mobility: YamlSchema<Omit<Mobility, 'until'> & { readonly until?: number }> = transform(
   checked(mobilityKeys, (keys) => {
+    const misplaced = keys.contacts === undefined && ['columns', 'duration'].find((key) => key in keys);
+    if (misplaced)
+      return `"${misplaced}" requires "contacts" here; for a table of positions, put "columns" next to "positions"`;
     if (keys.contacts === undefined)
       return 'move' in keys && 'range' in keys ? undefined : '"mobility" requires "range" and "move", or "contacts"';
     const unused = ['range', 'step', 'move'].find((key) => key in keys);
     return unused && `"${unused}" cannot be combined with "contacts", because the trace determines the links`;
   }),
-  ({ move, contacts, ...given }) =>
-    ({ ...defaultFieldValues(MOBILITY_FIELDS), ...given, movements: move ?? [contacts] }) as Mobility,
+  ({ move, contacts, columns, duration, ...given }) => {
+    const movements = move ?? [contacts?.({ columns, duration })];
+    return movements.some((each) => each === undefined)
+      ? undefined
+      : ({ ...defaultFieldValues(MOBILITY_FIELDS), ...given, movements } as Mobility);
+  },
 );
 
-function toMovement(parsed: NonNullable<ReturnType<typeof movement.read>>): Movement {
+function toMovement(parsed: NonNullable<ReturnType<typeof movement.read>>): Movement | undefined {
   if (parsed.kind === 'randomWaypoint') return { kind: parsed.kind, ...parsed.value };
-  return parsed.kind === 'positions' ? parsed.value : { kind: 'scripted', paths: parsed.value };
+  return parsed.kind === 'positions' ? parsed.value(parsed.common) : { kind: 'scripted', paths: parsed.value };
 }
 
 /** Formats a mobility model. Traces are not supported here, because their links are written to the timeline instead. */

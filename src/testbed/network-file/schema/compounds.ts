@@ -158,8 +158,8 @@ export function checked<T>(
   };
 }
 
-/** Returns a schema that applies `convert` to the values that another schema parses. */
-export function transform<T, U>(shape: YamlSchema<T>, convert: (value: T) => U): YamlSchema<U> {
+/** Returns a schema that applies `convert` to the values of another schema. `convert` returns undefined if it added a problem. */
+export function transform<T, U>(shape: YamlSchema<T>, convert: (value: T) => U | undefined): YamlSchema<U> {
   return {
     title: shape.title,
     schema: shape.schema,

@@ -22,6 +22,7 @@ export const SWEEP_METRICS = [
   { column: 'time_to_100_ms', title: 'time to 100% coverage', number: 'timeTo100' },
   { column: 'mean_delay_ms', title: 'mean delay', number: 'meanDelay' },
   { column: 'last_delivery_ms', title: 'last delivery time', number: 'lastDelivery' },
+  { column: 'delivery_ratio', title: 'delivery ratio', number: 'deliveryRatio' },
   { column: 'residue', title: 'residue', number: 'residue' },
   { column: 'rumors_per_delivery', title: 'rumors per delivery', number: 'rumorsPerDelivery' },
   { column: 'packets_per_delivery', title: 'packets per delivery', number: 'packetsPerDelivery' },
@@ -62,7 +63,7 @@ export const STABLE_METRICS: readonly SweepMetric[] = [
   { column: 'stable_delivered', title: 'stable delivered', number: 'stableDelivered' },
 ];
 
-const FRACTION_COLUMNS = ['residue', 'stable_delivered'];
+const FRACTION_COLUMNS = ['delivery_ratio', 'residue', 'stable_delivered'];
 
 /** The titles of the built-in columns that only some runs have. */
 export const OPTIONAL_COLUMNS: Readonly<Record<string, string>> = {
@@ -95,8 +96,8 @@ const PASS_RATE: DisplayedMetric = {
 };
 
 /**
- * Selects the metrics to display. The pass rate is shown only if some run did not pass, and the residue only if some
- * median is positive. The built-in metrics are hidden if there are custom metrics and no combination reached 50%
+ * Selects the metrics to display. The pass rate is shown only if some run did not pass, and the delivery ratio and the
+ * residue only if some median residue is positive. The built-in metrics are hidden if there are custom metrics and no combination reached 50%
  * coverage.
  */
 export function selectDisplayedMetrics({ combinations, recorded }: SweepMedians): readonly DisplayedMetric[] {
@@ -104,7 +105,9 @@ export function selectDisplayedMetrics({ combinations, recorded }: SweepMedians)
   const hasDeliveries =
     recorded.every(({ column }) => STABLE_METRICS.some((each) => each.column === column)) ||
     combinations.some(({ medians }) => medians.time_to_50_ms.value < Number.POSITIVE_INFINITY);
-  const measures = SWEEP_METRICS.filter(({ column }) => hasDeliveries && (column !== 'residue' || hasResidue));
+  const measures = SWEEP_METRICS.filter(
+    ({ column }) => hasDeliveries && (hasResidue || !FRACTION_COLUMNS.includes(column)),
+  );
   const medians = [...recorded, ...measures].map((measure): DisplayedMetric => {
     if (FRACTION_COLUMNS.includes(measure.column))
       return { ...measure, unit: '%', estimateOf: (each) => toPercent(each.medians[measure.column] as Estimate) };

@@ -15,6 +15,7 @@ import { StepLog } from '../../launchers/stdio/step-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
+import { vehiclesOf } from '../../scenario/mobility/presence.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import { hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
@@ -169,6 +170,8 @@ function tryFindFailurePoint(
  * the original scenario, which cannot be shrunk as far.
  */
 async function tryMakeExplicit(original: FailingScenario, options: TrialOptions): Promise<FailingScenario> {
+  // A timeline cannot express that a vehicle is absent, so the search could end at a delivery that was never expected.
+  if (vehiclesOf(original.scenario.mobility).length > 0) return original;
   const scenario = await expandGeneratedEvents(original.scenario, options);
   const failure = await runTrial(scenario, options);
   return failure !== undefined && isSameFailure(failure, original.failure) ? { scenario, failure } : original;

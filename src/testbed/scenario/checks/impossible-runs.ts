@@ -113,7 +113,7 @@ function* lateMessageProblems(scenario: Scenario): Generator<ScenarioProblem> {
 }
 
 /** Returns the time until which a workload lasts, in milliseconds, or its start time if that depends on the seed. */
-function knownEndOf({ process, start, end = Infinity, messages = Infinity }: Workload): number {
+export function knownEndOf({ process, start, end = Infinity, messages = Infinity }: Workload): number {
   if (process.kind === 'poisson') return messages === Infinity ? end : start;
   const bursts = Math.ceil(messages / (process.kind === 'burst' ? process.messages : 1));
   return start + process.every * Math.min(bursts - 1, Math.floor((end - start) / process.every));

@@ -18,7 +18,6 @@ import { controlsNodes, planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
 import { isFullyConnected, isSelfOrganizing } from '../membership.js';
-import { endTimeOf } from '../mobility/geometry.js';
 import { namedNodesOf, planMobility } from '../mobility/plan-mobility.js';
 import { validateTestbedNodeName } from '../node-name.js';
 import { formatNames, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
@@ -46,6 +45,7 @@ import {
   catchProblemsIncrementally,
   type ScenarioProblem,
 } from './problem.js';
+import { findEarlyWorkloadProblem, noteDoubtfulPositions } from './traces.js';
 
 /**
  * Maximum number of nodes for which validation generates the topology. Larger graphs are generated only when the
@@ -394,6 +394,8 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
       'every',
       `the workload never ends; set "messages" or "until" on the workload${mustDeliverByEnd(scenario) ? '' : ', or set the top-level "end" key'}`,
     ];
+  const early = findEarlyWorkloadProblem(workload, scenario);
+  if (early !== undefined) yield ['start', early];
   if (size !== undefined && text !== undefined) yield ['text', '"size" and "text" are mutually exclusive'];
   if (size !== undefined && size.max > LIMITS.messageBytes)
     yield ['size', `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`];
@@ -549,7 +551,12 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
         neighborsOf: (node) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at)),
       };
   const faultNotes = yield* noteIneffectiveFaults(scenario.links, timeline, targets);
-  const late = [...partialPaths(scenario), ...lateMovement(scenario), ...lateChurn(scenario), ...lateFaults(scenario)];
+  const late = [
+    ...noteDoubtfulPositions(scenario),
+    ...lateMovement(scenario),
+    ...lateChurn(scenario),
+    ...lateFaults(scenario),
+  ];
   for (const note of [...late, ...faultNotes, ...ineffectiveDiskFaults(scenario), ...unusedPatterns(scenario)])
     addNote(note);
 }
@@ -600,29 +607,6 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
   );
   const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
   yield* noteLateEvents('waypoints', lines, until, 'movement');
-}
-
-/** Yields a note if nodes enter or leave a trace during the run, as cars do, because they keep running. */
-function* partialPaths(scenario: Scenario): Generator<string> {
-  const { movements = [], until = 0 } = scenario.mobility ?? {};
-  for (const movement of movements) {
-    // Only these formats should list each node throughout, even while the node stands still.
-    if (movement.kind !== 'scripted' || (movement.trace !== 'table' && movement.trace !== 'ONE')) continue;
-    const spans = movement.paths.map(({ node, waypoints }) => ({
-      node,
-      from: waypoints[0] ?? 0,
-      to: endTimeOf(waypoints),
-    }));
-    const end = Math.min(
-      until,
-      latestEndTimeMs(scenario),
-      spans.reduce((latest, { to }) => Math.max(latest, to), 0),
-    );
-    const partial = spans.filter(({ from, to }) => from > 0 || to < end);
-    const [first] = partial;
-    if (first !== undefined)
-      yield `the positions of ${partial.length} of ${spans.length} nodes cover only part of the trace (for example, ${first.node} from ${first.from} to ${first.to} ms); nodes stand still and keep gossiping before their first and after their last position; use a churn trace to take them down at those times`;
-  }
 }
 
 function* lateChurn(scenario: Scenario): Generator<string> {

@@ -66,6 +66,13 @@ export function namedNodesOf(movement: Movement): readonly string[] {
   return movement.kind === 'contacts' ? movement.nodes : [];
 }
 
+/** Returns the time of the first position or contact of a trace. Other movements start at 0. */
+export function firstTimeOf(movement: Movement): number {
+  if (movement.kind === 'contacts') return movement.entries[0]?.at ?? 0;
+  if (movement.kind !== 'scripted' || movement.trace === undefined) return 0;
+  return movement.paths.reduce((first, { waypoints }) => Math.min(first, waypoints[0] as number), Infinity);
+}
+
 /** Returns the time after which paths and traces change no link. */
 export function lastTimeOf({ movements, step }: Pick<Mobility, 'movements' | 'step'>): number {
   const [first] = movements;
@@ -245,7 +252,7 @@ export interface ScriptedMovement {
   readonly trace?: PositionFormat;
 }
 
-export type PositionFormat = 'table' | 'ONE' | 'BonnMotion' | 'ns-2' | 'SUMO';
+export type PositionFormat = 'table' | 'ONE' | 'BonnMotion' | 'ns-2' | 'SUMO' | 'SUMO CSV';
 
 /** Links that a trace specifies directly. A contact trace is the only movement of its model. */
 export interface ContactTrace {

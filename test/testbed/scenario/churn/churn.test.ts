@@ -176,10 +176,11 @@ describe('planChurn with a random model', () => {
 });
 
 describe('churn traces', () => {
+  const parseRows = (text: string) => parseChurnTrace(text, undefined, {}, { columns: ['time_ms', 'node', 'state'] });
   const trace = (text: string): Churn => ({
     kind: 'trace',
     nodes: ['n1', 'n2'],
-    entries: parseChurnTrace(text),
+    entries: parseRows(text),
     from: 1_000,
     until: 2_000,
     memory: 'lost',
@@ -194,7 +195,7 @@ describe('churn traces', () => {
     ]);
   });
 
-  test('parseChurnTrace uses the time unit in the header, or assumes milliseconds and adds a note', () => {
+  test('parseChurnTrace uses the time unit in the header, and refuses a table without one', () => {
     const read = (text: string) => {
       const notes: string[] = [];
       return { times: parseChurnTrace(text, (note) => notes.push(note)).map(({ at }) => at), notes };
@@ -208,16 +209,11 @@ describe('churn traces', () => {
     ])
       expect(read(`${header}\n1.5,n1,DOWN`)).toEqual({ times: [1_500], notes: [] });
     expect(read('time [ms];node;state\n5;n1;down')).toEqual({ times: [5], notes: [] });
-    expect(read('60 n1 down\n3600 n1 up')).toEqual({
-      times: [60, 3_600],
-      notes: [
-        'times (60 to 3600) are interpreted as milliseconds; if the times are in seconds, add the header line "time_s node state"',
-      ],
-    });
+    expect(() => read('60 n1 down\n3600 n1 up')).toThrow('add "columns: [time_s, node, state]" next to the path');
   });
 
   test('parseChurnTrace does not restart a node that is up at time 0', () => {
-    expect(parseChurnTrace('0 n1 up\n5 n1 down')).toEqual([{ at: 5, action: { do: 'crash', nodes: ['n1'] } }]);
+    expect(parseRows('0 n1 up\n5 n1 down')).toEqual([{ at: 5, action: { do: 'crash', nodes: ['n1'] } }]);
   });
 
   test('planChurn rejects a trace that refers to an unknown node', () => {
@@ -225,12 +221,12 @@ describe('churn traces', () => {
   });
 
   test('parseChurnTrace generates crash and restart events, and treats a node whose first entry is "up" as initially down', () => {
-    const entries = parseChurnTrace('# a trace\n100,n1,down\n200,n2,up\n200,n1,up\n');
+    const entries = parseRows('# a trace\n100,n1,down\n200,n2,up\n200,n1,up\n');
     expect(planned(entries)).toEqual([
       { at: 0, action: { do: 'crash', nodes: ['n2'] } },
       { at: 100, action: { do: 'crash', nodes: ['n1'] } },
-      { at: 200, action: { do: 'restart', nodes: ['n2'], memory: 'kept' } },
-      { at: 200, action: { do: 'restart', nodes: ['n1'], memory: 'kept' } },
+      { at: 200, action: { do: 'restart', nodes: ['n2'], memory: 'lost' } },
+      { at: 200, action: { do: 'restart', nodes: ['n1'], memory: 'lost' } },
     ]);
   });
 
@@ -239,18 +235,21 @@ describe('churn traces', () => {
     ['5 n1 down\n6 n1 down', 'line 2: n1 is already down (see line 1)'],
     ['5 n1 left', 'line 1: "5 n1 left" must have a time, a node and "up" or "down"'],
     ['soon n1 down', 'line 1: invalid time "soon": must be a number'],
-    [
-      '1.5 n1 down',
-      'line 1: invalid time 1.5: must be a non-negative whole number of milliseconds; if the times are in seconds, add the header line "time_s node state"',
-    ],
+    ['1.5 n1 down', 'line 1: invalid time 1.5: must be a whole number of milliseconds; check the time unit'],
+    ['20 1 2\n40 2 3', 'line 1: "20 1 2" must have a time, a node and "up" or "down"'],
+    ['NaN n1 down\n2 n1 up', 'line 1: invalid time "NaN"'],
+    ['1,n1,down\n#DIV/0!,n1,up', 'line 2: invalid time "#DIV/0!"'],
+  ])('parseChurnTrace rejects the rows %j with a helpful message', (text, message) => {
+    expect(() => parseRows(text)).toThrow(message);
+  });
+
+  test.each([
     [
       'time_weeks node state\n1 n1 down',
-      'line 1: "time_weeks node state" has the unknown time unit "weeks"; valid units: ns, us, ms, s, min, h, d',
+      /^the column "time_weeks" has the unknown time unit "weeks"; .*; valid units: ns, us, ms, s, min, h, d$/,
     ],
     ['<events>\n</events>', /^unsupported file format: XML; convert the file to the columns "time_s node state"$/],
-    ['20 1 2\n40 2 3', 'line 1: "20 1 2" must have a time, a node and "up" or "down"'],
     ['time,node,mood\n1,n1,down', 'line 1: "time,node,mood" lacks the column "state"'],
-    ['1,n1,down\n#DIV/0!,n1,up', 'line 2: invalid time "#DIV/0!"'],
     ['1 n1 down\ntime_s node state\n2 n1 up', 'line 1: "1 n1 down" precedes the header'],
     ['time_ms\tnode\tstate\n1,500\tn1\tdown', 'invalid time "1,500": must be a number without a unit or a thousands'],
   ])('parseChurnTrace rejects %j with a helpful message', (text, message) => {

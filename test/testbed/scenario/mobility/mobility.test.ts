@@ -28,7 +28,8 @@ const move = (spec: Partial<Mobility>, seed = 1) =>
   runToCompletion(
     planMobility({ range: 100, step: 100, until: 60_000, movements: [WANDER], ...spec }, NAMES, new Random(seed)),
   );
-const scripted = (text: string): Movement => parsePositionTrace(text);
+const scripted = (text: string): Movement =>
+  parsePositionTrace(text, undefined, {}, { columns: ['time_ms', 'node', 'x', 'y'] });
 
 /** Returns every pair of nodes that is within range at the given time, computed by brute force. */
 function inRange(paths: readonly MovementPath[], at: number, range: number): string[] {
