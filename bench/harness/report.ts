@@ -1,6 +1,7 @@
 // Generates docs/studies/benchmarks.md with its charts, and the figures in README.md, from saved results.
 
 import { readFileSync, writeFileSync } from 'node:fs';
+import { roundFigure } from '../../scripts/lib/figure.mjs';
 import { barChart } from '../../src/testbed/report/charts/bars.js';
 import { composeFigure } from '../../src/testbed/report/charts/figure.js';
 import { formatComparisonSections } from '../comparison-sections.js';
@@ -97,7 +98,7 @@ overflowed. Some benchmarks accept such drops, for example \`jetstream\` and \`f
 /** Writes a chart to docs/media and returns its Markdown image, or nothing if none of its rows has been measured. */
 function writeChart({ name, title, bars }: Chart, rows: readonly RowResult[]): string[] {
   const values = Object.entries(bars).flatMap(([label, id]) =>
-    rows.filter((row) => row.id === id).map(({ median }) => ({ name: label, value: Number(median.toPrecision(2)) })),
+    rows.filter((row) => row.id === id).map(({ median }) => ({ name: label, value: roundFigure(median) })),
   );
   if (values.length === 0) return [];
   writeFileSync(`docs/media/bench-${name}.svg`, composeFigure(title, [barChart(title, values)]));

@@ -8,3 +8,12 @@
 export function formatFigure(value) {
   return value.toLocaleString('en-US', { maximumSignificantDigits: 2 });
 }
+
+/**
+ * Returns the number that `formatFigure` shows, for a chart beside a table.
+ *
+ * @param {number} value
+ */
+export function roundFigure(value) {
+  return Number(formatFigure(value).replaceAll(',', ''));
+}

@@ -1,6 +1,7 @@
 // Reproduces four published protocols with the strategies in examples/strategies, compares the results with the papers,
 // and generates docs/studies/protocols.md.
 import { spawnSync } from 'node:child_process';
+import { formatFigure } from '../../scripts/lib/figure.mjs';
 
 /**
  * Results for 1,000 sites from Demers et al. 1987, table 3. `mean` and `last` are the mean and the maximum number of
@@ -242,5 +243,5 @@ ${rows.join('\n')}
 
 /** Formats a residue measured with 1,000 nodes. A residue of 0 is shown as an upper bound for the number of runs. */
 function formatResidue(fraction, runs) {
-  return fraction === 0 ? `< ${(1 / (1_000 * runs)).toPrecision(1)}` : fraction.toPrecision(2);
+  return fraction === 0 ? `< ${(1 / (1_000 * runs)).toPrecision(1)}` : formatFigure(fraction);
 }
