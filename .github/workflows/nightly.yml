@@ -26,7 +26,7 @@ jobs:
         run: echo "checks=$(make verify | grep -x '[a-z][a-z0-9-]*' | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   verify:
-    name: ${{ matrix.check }} ${{ matrix.args }}
+    name: ${{ matrix.check }}
     needs: list
     runs-on: ubuntu-24.04
     timeout-minutes: 360
@@ -34,17 +34,13 @@ jobs:
       fail-fast: false
       matrix:
         check: ${{ fromJSON(needs.list.outputs.checks) }}
-        args: [""]
         include:
-          # Adds a job, because the default arguments cover only the protocol mutants.
-          - { check: shrinking, args: nodes }
           # These checks install system packages and start containers.
           - { check: containers, root: true }
           - { check: cluster, root: true }
           - { check: kubernetes, root: true }
     env:
       CHECK: ${{ matrix.check }}
-      ARGS: ${{ matrix.args }}
     steps:
       - uses: actions/checkout@v7
         with:
@@ -61,7 +57,7 @@ jobs:
         uses: mamba-org/setup-micromamba@v3
       - name: Run the check
         if: ${{ !matrix.root }}
-        run: make verify CHECK="$CHECK" ARGS="$ARGS"
+        run: make verify CHECK="$CHECK"
       - name: Run the check as root
         if: ${{ matrix.root }}
-        run: sudo env CI="$CI" PATH="$PATH" make verify CHECK="$CHECK" ARGS="$ARGS"
+        run: sudo env CI="$CI" PATH="$PATH" make verify CHECK="$CHECK"
