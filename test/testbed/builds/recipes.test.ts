@@ -42,7 +42,7 @@ describe('findRecipe for Go', requires('go'), () => {
     const files = { 'main.go': goFile('main', ['flag', 'uuid'], GO_NODE), 'uuid/id.go': goFile('uuid', []) };
     expect(recipeFor({ ...files, 'go.mod': 'module node\ngo 1.27\n' })).toMatchObject({ fetch: [] });
     expect(recipeFor({ ...files, 'go.mod': 'module node\ngo 1.27\n' }).files).toEqual({});
-    expect(recipeFor(files).files['main.go']).toContain('"Peerster/uuid"');
+    expect(recipeFor(files).doubt).toContain('the import "uuid"');
   });
 
   test.each([
@@ -222,49 +222,29 @@ describe('findRecipe for Go', requires('go'), () => {
     expect(recipe.build).toEqual(['go build -o Peerster .', 'go build -o client/client ./client']);
   });
 
-  test("findRecipe rewrites relative imports and imports from a copied project to the module's own path", () => {
-    const { steps, files } = recipeFor({
-      'main.go': goFile(
-        'main',
-        ['flag', './gossip', 'github.com/ann/Peerster/gossip', 'github.com/Bob/peerster/wire'],
-        GO_NODE,
-      ),
-      'gossip/gossip.go': `package gossip\n\nimport w "../wire"\nimport "github.com/ann/Peerster/wire" // the same\n`,
+  test("findRecipe leaves the import of a dependency alone that has the module's name", () => {
+    const { files, doubt } = recipeFor({
+      'go.mod': 'module gossip\n\ngo 1.27\n\nrequire example.com/lib/gossip v1.0.0\n',
+      'main.go': goFile('main', ['flag', 'example.com/lib/gossip', 'gossip/wire'], GO_NODE),
       'wire/wire.go': 'package wire\n',
     });
-    expect(files['main.go']).toContain(
-      '"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"',
-    );
-    expect(files['gossip/gossip.go']).toContain('import w "github.com/ann/Peerster/wire"');
-    expect(steps).toContain('rewrote imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
+    expect([files, doubt]).toEqual([{}, undefined]);
   });
 
-  test('findRecipe corrects Go import paths whose case differs from the directory name', () => {
-    const { files } = recipeFor({
-      'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/Gossip', 'github.com/ann/Peerster/wire'], GO_NODE),
+  test.for([
+    ['./wire', {}],
+    ['wire', {}],
+    ['github.com/ann/Peerster/Wire', {}],
+    ['github.com/ann/Peerster/Wire', { 'go.mod': 'module github.com/ann/Peerster\n' }],
+  ] as const)('findRecipe changes no Go source, and doubts a failed build that imports %s', ([path, goMod]) => {
+    const { files, doubt } = recipeFor({
+      ...goMod,
+      'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/gossip', path], GO_NODE),
       'gossip/gossip.go': 'package gossip\n',
       'wire/wire.go': 'package wire\n',
     });
-    expect(files['main.go']).toContain('"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"');
-  });
-
-  test("findRecipe rewrites bare GOPATH-style imports of the project's own packages", () => {
-    const { files } = recipeFor({
-      'main.go': goFile('main', ['flag', 'gossip'], GO_NODE),
-      'gossip/gossip.go': 'package gossip\n',
-    });
-    expect(files['main.go']).toContain('"Peerster/gossip"');
-    expect(files['go.mod']).toContain('module Peerster\n');
-  });
-
-  test('findRecipe includes sibling GOPATH packages that the project imports', () => {
-    const { directory, files, build } = recipeFor({
-      'hw/src/Peerster/main.go': goFile('main', ['flag', 'Peerster/wire', 'utils'], GO_NODE),
-      'hw/src/Peerster/wire/wire.go': 'package wire\n',
-      'hw/src/utils/utils.go': 'package utils\n',
-    });
-    expect([directory, build]).toEqual(['hw/src', ['go build -o Peerster/Peerster ./Peerster', 'chmod +x Peerster_']]);
-    expect(files['Peerster/main.go']).toContain('"Peerster/Peerster/wire"\n\t"Peerster/utils"');
+    expect(Object.keys(files)).toEqual(['go.mod']);
+    expect(doubt).toContain(`the import "${path}"`);
   });
 
   test('findRecipe builds a Go package whose directory name contains spaces and non-ASCII characters', () => {
