@@ -67,9 +67,9 @@ export function getFetchEnvironment(mirror: Readonly<Record<string, string>>): R
     ...go,
     // With `direct`, Go contacts the host that an import path names, and a repository there could run code.
     GOPROXY: go['GOPROXY']?.replaceAll(/(?<=^|[,|])\s*direct\s*(?=$|[,|])/g, 'off') ?? 'off',
-    // Cargo fetches a Git dependency with the `git` program, which then allows no protocol.
+    // Cargo fetches a Git dependency with the `git` program, which then allows no URL other than a mirror's index.
     CARGO_NET_GIT_FETCH_WITH_CLI: 'true',
-    GIT_ALLOW_PROTOCOL: 'none',
+    GIT_ALLOW_PROTOCOL: mirror['GIT_ALLOW_PROTOCOL'] ?? 'none',
     NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(NPM_GUARD)}`,
     npm_config_omit_lockfile_registry_resolved: 'true',
     npm_config_update_notifier: 'false',

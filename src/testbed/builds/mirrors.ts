@@ -44,54 +44,69 @@ function readMirrorSettings(tool: string): MirrorSettings {
   return { env: READERS[tool as keyof typeof READERS](mount), readable };
 }
 
-/** Prints the options of `pip install`. `pip config list` does not show which file's value takes precedence. */
-const PRINT_PIP_OPTIONS = `import json
-from pip._internal.commands import create_command
-print(json.dumps(vars(create_command("install").parse_args([])[0]), default=str))`;
-
-/** Maps pip's options to their environment variables. */
-const PIP_VARIABLES = {
-  index_url: 'PIP_INDEX_URL',
-  extra_index_urls: 'PIP_EXTRA_INDEX_URL',
-  no_index: 'PIP_NO_INDEX',
-  find_links: 'PIP_FIND_LINKS',
-  trusted_hosts: 'PIP_TRUSTED_HOST',
-  proxy: 'PIP_PROXY',
-  cert: 'PIP_CERT',
-} as const;
+/** Matches a line of `pip config list` that configures the indexes or the connection. The value is a Python string. */
+const PIP_SETTING =
+  /^(global|install|:env:)\.((?:extra-)?index-url|no-index|find-links|trusted-host|proxy|cert)=['"](.+)['"]$/;
 
 function readPipSettings(mount: Mount): Record<string, string> {
-  const output = queryTool('python3', '-I', '-c', PRINT_PIP_OPTIONS);
-  const options = JSON.parse(output ?? '{}') as Record<string, string | number | readonly string[] | null>;
-  const variables = Object.entries(PIP_VARIABLES).map(([option, name]) => {
-    const values = [options[option] || []].flat();
-    return [name, values.map((value) => mount(String(value))).join(' ')] as const;
+  const list = (...flags: string[]) =>
+    queryTool('python3', '-I', '-m', 'pip', 'config', 'list', ...flags)?.split('\n') ?? [];
+  // Later lines take precedence. The full list is sorted by file name, so it only adds the lines of PIP_CONFIG_FILE.
+  const scoped = ['--global', '--user', '--site'].flatMap((scope) => list(scope));
+  const lines = [...scoped, ...list().filter((line) => !scoped.includes(line))];
+  const settings = ['global', 'install', ':env:'].flatMap((section) =>
+    lines.map((line) => PIP_SETTING.exec(line) ?? []).filter(([, each]) => each === section),
+  );
+  const variables = settings.map(([, , key = '', literal = '']) => {
+    const value = literal.replaceAll(/\\(.)/g, (_, escaped: string) => ('nt'.includes(escaped) ? ' ' : escaped));
+    const words = key === 'cert' ? [value.replace(/^~(?=\/)/, homedir)] : value.trim().split(/ +/);
+    return [`PIP_${key.toUpperCase().replaceAll('-', '_')}`, words] as const;
   });
-  return Object.fromEntries(variables.filter(([, value]) => value !== ''));
+  return Object.fromEntries([...new Map(variables)].map(([name, words]) => [name, words.map(mount).join(' ')]));
 }
 
-/** Matches a line of .npmrc that configures the default registry, the connection, or the credentials for a host. */
-const NPM_SETTING = /^[ \t]*(registry|(?:https-|no)?proxy|cafile|strict-ssl|\/\/\S+:\w+)[ \t]*=[ \t]*"?([^"\r\n]*)/gm;
+/**
+ * Matches a line of .npmrc that configures the default registry, the connection, or the credentials for a host. Outside
+ * quotes, an unescaped `#` or `;` starts a comment.
+ */
+const NPM_SETTING =
+  /^[ \t]*(registry|(?:https-|no)?proxy|cafile|strict-ssl|\/\/\S+:\w+)[ \t]*=[ \t]*(?:(["'])(.*)\2|((?:\\.|[^#;\r\n])*))/gm;
 
 function readNpmSettings(mount: Mount): Record<string, string> {
   // `npm config` prints no credentials, so it only locates the files. The user's file comes last and takes precedence.
   const files = queryTool('npm', 'config', 'get', 'globalconfig', 'userconfig')?.match(/(?<==).+/g) ?? [];
   const text = files.map(readIfPossible).join('\n');
-  const expanded = text.replaceAll(/\$\{(\w+)\??\}/g, (_, name: string) => process.env[name] ?? '');
-  const settings = [...expanded.matchAll(NPM_SETTING)].map(([, key = '', value = '']) => [
-    `npm_config_${key.startsWith('/') ? key : key.replace('-', '_')}`,
-    key === 'cafile' ? mount(value.trim()) : value.trim(),
-  ]);
+  const settings = [...text.matchAll(NPM_SETTING)].map(([, key = '', , quoted, plain = '']) => {
+    const value = expandVariables(quoted ?? plain.trim().replaceAll(/\\([#;\\])/g, '$1'));
+    const name = key.startsWith('/') ? expandVariables(key) : key.replace('-', '_');
+    return [`npm_config_${name}`, key === 'cafile' ? mount(value) : value];
+  });
   const isOverridden = (name = '') => (process.env[name] || process.env[name.toUpperCase()]) !== undefined;
   return Object.fromEntries(settings.filter(([name]) => !isOverridden(name))) as Record<string, string>;
 }
 
+function expandVariables(text: string): string {
+  return text.replaceAll(/\$\{(\w+)\??\}/g, (_, name: string) => process.env[name] ?? '');
+}
+
+type CargoTables = Record<string, Record<string, string> | undefined>;
+
 /** Returns the index that replaces crates.io. The Rust recipe passes it on, because Cargo has no variable for it. */
 function readCargoSettings(): Record<string, string> {
   const text = readIfPossible(join(process.env['CARGO_HOME'] || join(homedir(), '.cargo'), 'config.toml'));
-  const { source = {} } = parseToml(text) as { source?: Record<string, Record<string, string> | undefined> };
-  const index = source[source['crates-io']?.['replace-with'] ?? '']?.['registry'];
-  return index === undefined ? {} : { PEERSTER_CRATES_INDEX: index };
+  const { source = {}, registries = {} } = parseToml(text) as { source?: CargoTables; registries?: CargoTables };
+  // A replacement can itself be replaced, at most once for each source.
+  const name = Object.keys(source).reduce((each) => source[each]?.['replace-with'] ?? each, 'crates-io');
+  const index = source[name]?.['registry'] ?? registries[name]?.['index'];
+  if (index === undefined) return {};
+  if (!/^https?:/.test(index)) return { PEERSTER_CRATES_INDEX: index };
+  // The index is a Git repository. Git applies the longest matching prefix, so every other URL gets a forbidden protocol.
+  const { href } = new URL(index);
+  return {
+    ...{ PEERSTER_CRATES_INDEX: href, GIT_ALLOW_PROTOCOL: 'http:https', GIT_CONFIG_COUNT: '2' },
+    ...{ GIT_CONFIG_KEY_0: 'url.forbidden://.insteadOf', GIT_CONFIG_VALUE_0: '' },
+    ...{ GIT_CONFIG_KEY_1: `url.${href}.insteadOf`, GIT_CONFIG_VALUE_1: href },
+  };
 }
 
 function readIfPossible(path: string): string {

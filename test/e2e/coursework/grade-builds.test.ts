@@ -233,8 +233,8 @@ describe("the instructor's secrets", requires('sandbox'), () => {
       await writeFiles(settings, {
         'system/pip/pip.conf': `[global]\nindex-url = ${origin}/overridden\n`,
         'pip/pip.conf': `[global]\nindex-url = ${mirror.replace('//', '//ann:MADE-UP-PASSWORD@')}\n`,
-        npmrc: `registry = ${mirror}\n${origin.replace('http:', '')}/:_authToken=\${COURSE_TOKEN}\n`,
-        'config.toml': `[source.crates-io]\nreplace-with = "own"\n[source.own]\nregistry = "sparse+${mirror}"\n`,
+        npmrc: `registry = ${mirror} # our mirror\n${origin.replace('http:', '')}/:_authToken=\${COURSE_TOKEN}\n`,
+        'config.toml': `[source.crates-io]\nreplace-with = "own"\n[registries.own]\nindex = "sparse+${mirror}"\n`,
       });
       const search = SEARCH.replace('$(ls node_modules)', '$0');
       const crate = (name: string, dependency: string) => ({
@@ -264,6 +264,28 @@ describe("the instructor's secrets", requires('sandbox'), () => {
       expect([...credentials]).toEqual(
         expect.arrayContaining(['Bearer MADE-UP-BEARER', `Basic ${btoa('ann:MADE-UP-PASSWORD')}`]),
       );
+    },
+  );
+
+  test(
+    'a Cargo mirror can have a Git index, which allows no other repository',
+    requires('sandbox', 'cargo'),
+    async () => {
+      const { origin, requests } = await startRegistry();
+      const settings = newDirectory();
+      await writeFiles(settings, {
+        'config.toml': `[source.crates-io]\nreplace-with = "own"\n[source.own]\nregistry = "${origin}/MADE-UP-TOKEN/index"\n`,
+      });
+      const crate = (name: string, source: string) => ({
+        [`${name}/Cargo.toml`]: `[package]\nname = "a"\nversion = "1.0.0"\n[dependencies]\nb = { ${source} }\n`,
+        [`${name}/src/main.rs`]: 'fn main() { "gossipAddr"; }',
+      });
+      const { pages } = await grade(
+        { ...crate('plain', 'version = "1"'), ...crate('git', `git = "${origin}/private.git"`) },
+        { CARGO_HOME: settings, CARGO_NET_RETRY: '0' },
+      );
+      expect(new Set(requests)).toEqual(new Set(['/MADE-UP-TOKEN/index/info/refs?service=git-upload-pack']));
+      expect(pages).not.toContain('MADE-UP');
     },
   );
 
