@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import traceback
 from collections.abc import Generator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -14,8 +15,9 @@ from pytest_peerster._runs import name_without_repetitions, replay_command
 
 _MAX_FEEDBACK_CHARACTERS = 20_000
 _REVIEW = "This test needs review"
-_DOUBT_ATTRIBUTE = "peerster_doubt"
-"""Attribute of a report, with the reason why its failure may not be the submission's fault."""
+_MAX_HEADING_CHARACTERS = 300
+_HEADING_ATTRIBUTE = "peerster_heading"
+"""Attribute of a report, with the first line of its feedback."""
 
 
 @dataclass
@@ -86,16 +88,16 @@ class Grader:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, object, object]:
         report = yield
-        setattr(report, _DOUBT_ATTRIBUTE, _find_doubt(call.excinfo.value) if call.excinfo else "")
+        setattr(report, _HEADING_ATTRIBUTE, _format_heading(call.excinfo.value) if call.excinfo else "")
         return report
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         test = self._test_of_run[report.nodeid]
         if test.failure is None and (report.failed or report.skipped):  # pytest-rerunfailures adds the outcome "rerun".
-            doubt = (
-                "it was skipped, or is expected to fail" if report.skipped else getattr(report, _DOUBT_ATTRIBUTE, "")
-            )
-            test.failure = _format_feedback((f"{_REVIEW}: {doubt}.\n" if doubt else "") + report.longreprtext)
+            heading, text = getattr(report, _HEADING_ATTRIBUTE, ""), report.longreprtext
+            if report.skipped:
+                heading = f"{_REVIEW}: it was skipped, or is expected to fail."
+            test.failure = _format_feedback(text if text.startswith(heading) else f"{heading}\n\n{text}")
             self._write()
         if report.when == "teardown":
             test.remaining_runs.discard(report.nodeid)
@@ -133,14 +135,19 @@ class Grader:
         temporary.replace(self._path)
 
 
-def _find_doubt(error: BaseException) -> str:
-    """Returns the reason why an exception is no verdict on the submission, or an empty string."""
+def _format_heading(error: BaseException) -> str:
+    """Returns the cause of a failure in one line, or the reason why the failure is no verdict on the submission."""
     from peerster import PeersterError, UndecidedError
 
     if isinstance(error, PeersterError) and error.reason == "NOT_STARTED":
-        return "Peerster could not start"
-    cause = error.__cause__ if isinstance(error, PeersterError) else error  # The loop wraps the errors of handlers.
-    return "the checker has reached its limit" if isinstance(cause, UndecidedError | CheckerTimeout) else ""
+        return f"{_REVIEW}: Peerster could not start."
+    if isinstance(error, PeersterError) and error.reason == "HANDLER_FAILED":
+        error = error.__cause__ or error
+    if isinstance(error, UndecidedError | CheckerTimeout):
+        return f"{_REVIEW}: the checker has reached its limit."
+    prefix = "" if isinstance(error, pytest.fail.Exception) else f"{type(error).__name__}: "
+    message = traceback.TracebackException.from_exception(error)  # Unlike str, this survives a broken __str__.
+    return f"{prefix}{message}".partition("\n")[0][:_MAX_HEADING_CHARACTERS]
 
 
 def _format_feedback(text: str) -> str:

@@ -6,6 +6,7 @@ fixture is used.
 
 from collections.abc import Generator
 from pathlib import Path
+from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -315,6 +316,8 @@ def _trim_traceback(error: BaseException) -> None:
     import peerster
 
     packages = {Path(peerster.__file__).parent, Path(__file__).parent}
+    if isinstance(error, peerster.PeersterError) and error.reason == "HANDLER_FAILED" and (cause := error.__cause__):
+        cause.__traceback__ = _remove_own_frames(cause.__traceback__)
     entry = error.__traceback__ if isinstance(error, (peerster.PeersterError, AssertionError)) else None
     while entry is not None and (callee := entry.tb_next) is not None:
         code = callee.tb_frame.f_code
@@ -327,3 +330,15 @@ def _trim_traceback(error: BaseException) -> None:
             entry.tb_next = callee.tb_next
         else:
             return  # The assertion is the client's own.
+
+
+def _remove_own_frames(entry: TracebackType | None) -> TracebackType | None:
+    """Returns a handler's traceback without the client and the import system, which would bury a syntax error."""
+    entries = []
+    while entry is not None:
+        if entry.tb_frame.f_globals.get("__name__", "").partition(".")[0] not in ("peerster", "importlib"):
+            entries.append(entry)
+        entry = entry.tb_next
+    for caller in reversed(entries):
+        caller.tb_next, entry = entry, caller
+    return entry
