@@ -151,6 +151,11 @@ class IgnoresEpochs(ListsCauses):
         return [text for text in self.history if not text.endswith(self.app.name)]
 
 
+class SplitsAtCommas(ListsCauses):
+    def causes(self) -> list[str]:
+        return ",".join(self.history).split(",") if self.history else []
+
+
 class SendsLater(ListsCauses):
     def send(self, payload: str) -> None:
         self.app.call_later(0.01, lambda: self.app.node.send(payload))

@@ -1,8 +1,11 @@
 """Grades correct and faulty submissions with the grader and the chat of examples/lab."""
 
+import csv
+import json
 import os
 import re
 import runpy
+import shutil
 import subprocess
 import sys
 import textwrap
@@ -86,6 +89,7 @@ WRONG_CHATS = {
     "LimitsPending": ("test_late_question", "delivery"),
     "TrustsTheLog": ("test_causal_order", "causal order"),
     "IgnoresEpochs": ("test_lost_disk", "causal order"),
+    "SplitsAtCommas": ("test_partition", "delivery"),
     "SendsLater": ("test_restart", "(causal order|delivery)"),
     "WaitsForMajority": ("test_partition", "delivery"),
 }
@@ -136,13 +140,13 @@ def test_a_mistake_of_the_instructor_produces_no_grade(tmp_path: Path, submissio
 
 
 FAULTY_CHATS = {
-    "starter": (STARTER, "NotImplementedError: implement Chat.post"),
+    "starter": (STARTER, "^NotImplementedError: implement Chat.post"),
     "shares a class attribute": (SHARED_HISTORY, "no message was sent, and replicas share no class attributes"),
     "prints a lot and raises": (
         posting("print('x' * 10**7)\nraise LookupError('\\0\\ud800' + 'x' * 10**5)"),
         r"chat.py:\d+: in post.*LookupError",
     ),
-    "does not import": ("def post(:", r'chat.py", line 1.*SyntaxError'),
+    "does not import": ("def post(:", r'^SyntaxError: .*chat.py", line 1'),
     "calls sys.exit": (posting("sys.exit(0)"), "SystemExit"),
     # The chat brings the limit forward, so that this test does not have to wait for it.
     "never returns": (
@@ -159,6 +163,7 @@ def test_a_faulty_chat_gets_no_points_and_the_feedback_names_the_cause(tmp_path:
     assert score == 0
     for text in feedback.values():
         assert re.search(cause, text, re.S) and "timeline" in text and len(text) < 21_000, text
+        assert "importlib" not in text and "_loading.py" not in text
 
 
 def test_a_chat_that_sleeps_forever_is_killed(tmp_path: Path) -> None:
@@ -167,6 +172,42 @@ def test_a_chat_that_sleeps_forever_is_killed(tmp_path: Path) -> None:
     score, feedback = grade(tmp_path, "chat", chat)
     assert score == 0
     assert "needs review: grading stopped during or after test_delivery" in feedback["test_delivery"]
+
+
+def test_the_total_deadline_leaves_a_result_that_needs_review(tmp_path: Path) -> None:
+    (tmp_path / "chat.py").write_text(posting("time.sleep(3600)"), encoding="utf-8")
+    command = [LAB / "run_autograder", LAB / "chat/handout", tmp_path, tmp_path]
+    output = subprocess.check_output(command, env=shell_environment(LAB_SECONDS="1"), text=True)
+    results = json.loads((tmp_path / "results.json").read_text(encoding="utf-8"))
+    assert "needs review" in output and (results["score"], results["output"]) == (0, output.strip())
+
+
+def test_a_class_gets_one_table(tmp_path: Path) -> None:
+    test = "@pytest.mark.points(5)\ndef test_a(): exec(open(os.environ['LAB_SUBMISSION'] + '/a.py').read())"
+    for path, text in {
+        "handout/test_a.py": f"import os, pytest\n{test}",
+        "class/=Zoë, Ann/a.py": "",
+        "class/bob/a.py": "assert False",
+        "class/cy/a.py": "os._exit(0)",
+        "class/eve.zip": "damaged",
+        "class/.DS_Store": "",
+        "dee/lab/a.py": "",
+        "dee/__MACOSX/a": "",
+    }.items():
+        (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / path).write_text(text, encoding="utf-8")
+    shutil.make_archive(str(tmp_path / "class/dee"), "zip", tmp_path / "dee")
+    command = [sys.executable, str(LAB / "grade_class.py"), "handout", "class", "results"]
+    subprocess.run(command, cwd=tmp_path, env=shell_environment(), check=True)
+    with (tmp_path / "results/grades.csv").open(encoding="utf-8-sig", newline="") as file:
+        assert [row[:3] for row in csv.reader(file)] == [
+            ["submission", "score", "needs review"],
+            ["'=Zoë, Ann", "5", "no"],
+            ["bob", "0", "no"],
+            ["cy", "0", "yes"],
+            ["dee.zip", "5", "no"],
+            ["eve.zip", "", "yes"],
+        ]
 
 
 def test_a_chat_that_ends_the_process_keeps_its_earlier_points_and_leaves_no_child(tmp_path: Path) -> None:

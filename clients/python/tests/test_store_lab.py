@@ -29,9 +29,40 @@ QUORUM = "len(replies) > len(self.servers) // 2"
 DISK_WRITE = "self.disk.write(key, self.newest[key], reply)"
 DISK_READ = "self.disk.read(key, [[0, 0], None])"
 RETRY = "self.app.call_later(RETRY_SECONDS, send)"
+START = {"phase = self.draw_id()": "phase, start = self.draw_id(), self.app.time()"}
 # For each mistake, a test that detects it, and the replacements that introduce it into the solution.
 WRONG_STORES = {
-    "no write-back": ("test_slow_write", {WRITE_BACK: "done(entry[1])"}),
+    "no write-back, in encoded messages": (
+        "test_slow_write",
+        {WRITE_BACK: "done(entry[1])", "json.dumps(body)": "json.dumps(body).encode().hex()",
+         "(message.text)": "(bytes.fromhex(message.text))"},
+    ),
+    "no write-back if two agree": (
+        "test_slow_write",
+        {WRITE_BACK: f"done(entry[1]) if self.last.count(entry) >= 2 else {WRITE_BACK}",
+         "then(max(": "self.last = list(replies.values())\n                then(max("},
+    ),
+    "sends reliable messages": ("test_one_client", {"best_effort=True": "best_effort=server == self.app.name"}),
+    "gives up": ("test_long_outage", {RETRY: f"self.app.time() < start + 20 and {RETRY}", **START}),
+    "a timeout means success": (
+        "test_long_outage",
+        {RETRY: f"{RETRY} if self.app.time() < start + 20 else self.phases.pop(phase)[1](self.read(key))", **START},
+    ),
+    "counts requests from 1 after a restart": (
+        "test_late_replies",
+        {"phase = self.draw_id()": "phase = self.count = getattr(self, 'count', 0) + 1"},
+    ),
+    "repeats a timestamp after a restart": (
+        "test_writer_crashes",
+        {"+ 1, self.draw_id()]": "+ 1, int(self.app.name[1])]"},
+    ),
+    "acknowledges a duplicate early": ("test_power_failure", {"<= self.read(key)[0]": "<= self.newest.get(key, self.read(key))[0]"}),
+    "saves only the last key": (
+        "test_power_failure",
+        {DISK_WRITE: 'self.disk.write("all", {key: self.newest[key]}, reply)',
+         DISK_READ: 'self.disk.read("all", {}).get(key, [[0, 0], None])'},
+    ),
+    "Raft: the longest log wins": ("test_deposed_leader", {"last >= [self.log[-1][0], len(self.log)]": "last[1] >= len(self.log)"}),
     "does not await the write-back": ("test_slow_write", {WRITE_BACK: "(self.ask(key, entry, id), done(entry[1]))"}),
     "quorum of n // 2": ("test_partition", {QUORUM: QUORUM.replace(">", ">=")}),
     "quorum of half": ("test_partition", {QUORUM: "len(replies) >= len(self.servers) / 2"}),
@@ -65,7 +96,7 @@ WRONG_STORES = {
 
 
 def make_wrong_store(name: str) -> str:
-    source = SOLUTION
+    source = CORRECT_STORES["Raft" if name.startswith("Raft") else "quorums"]
     for old, new in WRONG_STORES[name][1].items():
         assert source.count(old) == 1
         source = source.replace(old, new)
@@ -98,7 +129,9 @@ def test_a_store_with_a_typical_mistake_fails(create_network: StartNetwork, tmp_
         with ExitStack() as stack:
             lab[WRONG_STORES[name][0]](start_cluster)
 
-    with pytest.raises((AssertionError, pytest.fail.Exception), match="^(not linearizable|no progress)\n"):
+    with pytest.raises(
+        (AssertionError, pytest.fail.Exception), match="^(not linearizable|no progress)\n|reliable message"
+    ):
         for seed in range(1000, 1010):
             run(seed)
 

@@ -236,6 +236,8 @@ class Replica:
         room, name = self.room, self.app.name
         for _ in range(count):
             text = f"post {len(room.causes) + 1} by {name}"
+            if len(room.causes) % 8 == 1:
+                text += ': a|b, "é";\n'  # Users type any character, including separators.
             room.causes[text] = [*self.chat.history, *(each for each, author in room.posted.items() if author == name)]
             self.chat.post(text)
             room.posted[text] = name

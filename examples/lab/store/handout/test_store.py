@@ -4,6 +4,8 @@ import itertools
 import json
 import os
 import random
+from collections import Counter
+from contextlib import ExitStack
 from pathlib import Path
 
 import peerster
@@ -13,18 +15,20 @@ from peerster import faults
 SUBMISSION = Path(os.environ.get("LAB_SUBMISSION", Path(__file__).parent))
 DISK_SECONDS = 0.02
 PROGRESS_SECONDS = 60
+ODD_TEXT = 'a b|c:d/"é"'
 
 
-@pytest.mark.points(10)
+@pytest.mark.points(5)
 def test_one_client(start_cluster):
     cluster = start_cluster(3)
     cluster.call("n2", "get", "x")
-    for value in 7, "", 0, "seven", 7, 1, 2, 3, 4, 5, 6:
+    cluster.call("n3", "get", ODD_TEXT)
+    cluster.call("n1", "put", ODD_TEXT, 8)
+    for value in 7, "", 0, "7", 7, ODD_TEXT, -1, 2, 3, 4, 5:
         writer, reader = cluster.random.sample(cluster.servers, 2)
         cluster.call(writer, "put", "x", value)
         cluster.call(reader, "get", "x")
-    cluster.call("n1", "put", "y", 8)
-    cluster.read_everywhere()
+    cluster.read_keys()
 
 
 @pytest.mark.points(10)
@@ -42,6 +46,8 @@ def test_simultaneous_writes(start_cluster):
 def test_minority_down(start_cluster):
     cluster = start_cluster(3)
     cluster.network.add_faults(faults.loss(0.1))
+    # Packet loss spares the messages of a server to itself, so a hold that never ends drops some of them.
+    cluster.loop.hold(lambda receiver, message: receiver == message.origin and cluster.random.random() < 0.1)
     for name in cluster.servers:
         cluster.network.kill(name)
         writer, reader = (each for each in cluster.servers if each != name)
@@ -68,30 +74,49 @@ def test_partition(start_cluster):
         cluster.finish()
 
 
-@pytest.mark.points(10)
-def test_slow_write(start_cluster):
+@pytest.mark.points(5)
+def test_long_outage(start_cluster):
+    # n1 misses a write, and is then the only server that runs. Its operations must neither end nor be abandoned.
     cluster = start_cluster(3)
-    # Only n1 has the new value. After n1 has returned that value, the other servers must not return the old value.
-    value = cluster.new_value()
-    with cluster.loop.hold(lambda receiver, message: message.origin == "n1" != receiver and mentions(message, value)):
-        cluster.begin("n1", "put", "x", value)
-        cluster.run(0.15)
-        cluster.begin("n1", "get", "x")
-        cluster.run(0.5)
-        with cluster.separate("n1"):
-            cluster.call("n2", "get", "x")
+    cluster.network.kill("n1")
+    cluster.call("n2", "put", "x", cluster.new_value())
+    cluster.network.kill("n2", "n3")
+    cluster.network.restart("n1")
+    cluster.begin("n1", "get", "x")
+    cluster.begin("n1", "put", "y", cluster.new_value())
+    cluster.outlast_timeouts()
+    with cluster.separate("n1"):
+        cluster.network.restart("n2", "n3")
+        cluster.call("n2", "get", "y")
     cluster.finish()
 
+
+@pytest.mark.points(10)
+def test_slow_write(start_cluster):
+    # Only a minority gets the new value. After n1 has returned that value, the majority must not return the old value.
+    for size, minority, other in (5, ["n1", "n2"], "n3"), (3, ["n1"], "n2"):
+        cluster = start_cluster(size)
+        allowance = Counter(cluster.servers)  # Enough for a query, but not for the write after it.
+        with cluster.ration(minority, allowance):
+            cluster.begin("n1", "put", "x", cluster.new_value())
+            cluster.run(0.13)
+            allowance[other] = 1
+            cluster.begin("n1", "get", "x")
+            cluster.run(0.3)
+            with cluster.separate(*minority):
+                cluster.call(other, "get", "x")
+        cluster.finish()
+
     # n1 receives no acknowledgments. If it retries, its value must not come back after another write has replaced it.
-    value, writes, is_deaf = cluster.new_value(), [], True
+    cluster.run(0.1)
+    cluster.writers.clear()
+    is_deaf = True
 
     def is_acknowledgment(receiver, message):
-        if mentions(message, value):
-            writes.append(message)
-        return is_deaf and writes and receiver == "n1" != message.origin
+        return is_deaf and receiver == "n1" != message.origin and cluster.writers - {"n1"}
 
     with cluster.loop.hold(is_acknowledgment):
-        cluster.begin("n1", "put", "x", value)
+        cluster.begin("n1", "put", "x", cluster.new_value())
         cluster.run(0.15)
         cluster.begin("n2", "get", "x")
         cluster.run(0.15)
@@ -101,6 +126,38 @@ def test_slow_write(start_cluster):
         cluster.run(2)
     cluster.finish()
     cluster.read_everywhere()
+
+
+@pytest.mark.points(5)
+def test_writer_crashes(start_cluster):
+    # Only n1 saves the first write of n2. The second write, after a restart, knows nothing of it.
+    cluster = start_cluster(3)
+    cluster.network.restart("n2")
+    cluster.call("n2", "get", "y")
+    cluster.crash_during_write("n2", "x", survivor="n1")
+    with cluster.separate("n1"):
+        cluster.call("n2", "put", "x", cluster.new_value())
+    cluster.read_everywhere()
+
+
+@pytest.mark.points(5)
+def test_deposed_leader(start_cluster):
+    # The leader, if the store has one, collects writes that it cannot finish. Later, it must not impose its old state.
+    cluster = start_cluster(3)
+    cluster.senders.clear()
+    cluster.call("n2", "put", "x", cluster.new_value())
+    cluster.run(0.5)
+    leader = cluster.find_busiest()
+    second, third = (name for name in cluster.servers if name != leader)
+    with cluster.separate(leader):
+        for _ in range(5):
+            cluster.begin(leader, "put", "y", cluster.new_value())
+        cluster.call(second, "put", "x", cluster.new_value())
+        cluster.begin(leader, "get", "x")
+        cluster.run(0.1)
+        cluster.network.restart(cluster.servers)
+    with cluster.separate(third):
+        cluster.call(leader, "get", "x")
 
 
 @pytest.mark.points(10)
@@ -118,8 +175,32 @@ def test_late_replies(start_cluster):
             cluster.run(0.5)
     cluster.finish()
 
+    # The same happens across a restart, after which a counter of requests would repeat.
+    late = []
 
-@pytest.mark.points(15)
+    def keep(receiver, message):
+        if is_late := receiver == "n1" != message.origin:
+            late.append(message)
+        return is_late
+
+    cluster.run(0.1)
+    cluster.network.restart("n1")
+    with cluster.loop.hold(keep):
+        cluster.begin("n1", "get", "x")
+        cluster.run(0.15)
+        cluster.network.kill("n1")  # Discards the held messages, so the test delivers them by sending them again.
+    cluster.call("n2", "put", "x", cluster.new_value())
+    cluster.network.restart("n1")
+    with cluster.ration(["n1"], Counter()):
+        cluster.begin("n1", "get", "x")
+        cluster.run(0.15)
+        for message in late:
+            cluster.network[message.origin].send(message.data or message.text, destination="n1", best_effort=True)
+        cluster.run(0.15)
+    cluster.finish()
+
+
+@pytest.mark.points(10)
 def test_late_packets(start_cluster):
     cluster = start_cluster(3)
     cluster.network.add_faults(faults.delay(0, jitter=0.15), faults.duplication(0.2))
@@ -127,11 +208,17 @@ def test_late_packets(start_cluster):
     cluster.finish()
 
 
-@pytest.mark.points(15)
+@pytest.mark.points(10)
 def test_power_failure(start_cluster):
     # All servers crash as soon as a client has seen that a write has taken effect.
     cluster = start_cluster(3)
-    for reader_count in 0, 0, 6, 6:
+    for key in "y", "z":
+        cluster.begin("n2", "put", key, cluster.new_value())
+    cluster.finish()
+    for reader_count, has_duplicates in (0, False), (6, False), (0, True), (6, False):
+        cluster.network.heal()
+        if has_duplicates:  # A server must not acknowledge a duplicate while it is still saving the original.
+            cluster.network.add_faults(faults.duplication(1))
         value = cluster.new_value()
         cluster.begin(cluster.random.choice(cluster.servers), "put", "x", value)
         for _ in range(reader_count):
@@ -139,16 +226,52 @@ def test_power_failure(start_cluster):
             cluster.begin(cluster.random.choice(cluster.servers), "get", "x")
         cluster.run(PROGRESS_SECONDS, until=lambda value=value: value in cluster.confirmed)
         cluster.network.restart(cluster.servers)
-        cluster.read_everywhere()
+        cluster.call(cluster.random.choice(cluster.servers), "get", "x")
+    cluster.read_keys()
 
 
 @pytest.mark.points(10)
-def test_random_faults(start_cluster):
-    cluster = start_cluster(3)
+def test_random_faults(start_cluster, peerster_seed):
+    # Combines the faults of the other tests at random, on top of Peerster's own random faults.
+    cluster = start_cluster(3 + peerster_seed % 3)
+    draw, servers = cluster.random, cluster.servers
     cluster.network.inject_random_faults(1)
-    cluster.run_clients(1)
+    for _ in range(6):
+        with ExitStack() as holds:
+            first, *others = draw.sample(servers, len(servers))
+            minority = [first, *others[: len(servers) // 2 - 1]]
+            match draw.randrange(5):
+                case 0:
+                    holds.enter_context(cluster.separate(*minority))
+                case 1:
+                    holds.enter_context(cluster.separate(first := cluster.find_busiest()))
+                case 2:
+                    allowance = Counter(servers)
+                    holds.enter_context(cluster.ration(minority, allowance))
+                    cluster.begin(first, "put", "x", cluster.new_value())
+                    cluster.run(0.05)
+                    allowance[others[-1]] = draw.randint(1, 2)
+                case 3:
+                    cluster.crash_during_write(first, "x", survivor=others[0])
+                    holds.enter_context(cluster.separate(others[0]))
+            for _ in range(3):
+                cluster.begin_any(draw.choice([first, draw.choice(servers)]), draw.choice("xxxy"))
+                cluster.run(draw.choice([0.002, 0.01, 0.05, 0.05, 0.3]))
+            if draw.random() < 0.3:
+                cluster.network.restart(draw.choice([minority, servers]))
+            holds.enter_context(cluster.separate(*minority))
+            cluster.begin(others[-1], "get", "x")
+            cluster.run(0.05)
+    cluster.run(1)  # Peerster's faults have ended by now.
+    if draw.random() < 0.2:
+        survivor, *others = draw.sample(servers, len(servers))
+        cluster.network.kill(others)
+        cluster.begin_any(survivor, "x")
+        cluster.outlast_timeouts()
+        cluster.network.restart(others)
     cluster.finish()
     cluster.read_everywhere()
+    cluster.read_keys()
 
 
 @pytest.fixture
@@ -162,10 +285,6 @@ def start_cluster(peerster_network, request):
     return start
 
 
-def mentions(message, value):
-    return value.encode() in (message.data or message.text.encode())
-
-
 class Cluster:
     """Runs a store on every node, and checks the history after every handler."""
 
@@ -175,6 +294,8 @@ class Cluster:
         self.random, self.numbers = random.Random(network.seed), itertools.count(1)
         self.keys = {}  # The keys in use, in a reproducible order.
         self.confirmed = set()  # The values of finished operations.
+        self.senders = Counter()  # The number of delivered messages, by origin.
+        self.writers = set()  # The servers that have started a write to their disk.
         self.has_clients = False
         self.contents = {name: {} for name in self.servers}  # The disks, which outlive the instances.
         self.start_store = peerster.load_application(SUBMISSION / "store.py", "Store")
@@ -182,11 +303,39 @@ class Cluster:
         self.call("n1", "put", "x", self.new_value())  # The store may have to elect a leader first.
 
     def new_value(self):
-        return f"value-{next(self.numbers):03}"
+        return f"{self.random.choice('abcdefgh')}-{next(self.numbers):03}"  # The order of values must not matter.
 
     def separate(self, *side):
         """Returns a hold on the messages between some servers and the others."""
         return self.loop.hold(lambda receiver, message: (receiver in side) != (message.origin in side))
+
+    def ration(self, side, allowance):
+        """Returns a hold on the messages from some servers to each other server, except for `allowance[receiver]`."""
+
+        def is_held(receiver, message):
+            if message.origin not in side or receiver in side:
+                return False
+            allowance[receiver] -= 1
+            return allowance[receiver] < 0
+
+        return self.loop.hold(is_held)
+
+    def find_busiest(self):
+        return max(self.servers, key=lambda name: self.senders[name])
+
+    def crash_during_write(self, name, key, survivor):
+        """Starts a write, and restarts all servers but one while their disks are saving it."""
+        self.run(0.1)
+        self.writers.clear()
+        self.begin(name, "put", key, self.new_value())
+        self.run(0.5, until=lambda: survivor in self.writers)
+        self.run(DISK_SECONDS / 2)
+        self.network.restart([each for each in self.servers if each != survivor])
+
+    def outlast_timeouts(self):
+        """Runs for two minutes of virtual time, or less if the store's timers would take too much real time."""
+        handlers = itertools.count()
+        self.run(120, until=lambda: next(handlers) > 1000)
 
     def run(self, seconds, until=lambda: False):
         """Runs for some seconds of virtual time, or until a condition holds."""
@@ -199,6 +348,9 @@ class Cluster:
         """Starts an operation on a server. Returns the server's instance and the operation's number."""
         self.run(PROGRESS_SECONDS, until=lambda: name in self.instances)
         return self.instances[name], self.instances[name].begin(*operation)
+
+    def begin_any(self, name, key):
+        self.begin(name, *self.random.choice([("get", key), ("put", key, self.new_value())]))
 
     def call(self, name, *operation):
         """Starts an operation on a server, and waits for its end."""
@@ -215,11 +367,15 @@ class Cluster:
             pytest.fail(f"no progress\n{pending[0]} has not finished after {PROGRESS_SECONDS} s", pytrace=False)
 
     def read_everywhere(self):
-        for key, name in itertools.product(list(self.keys), self.servers):
-            self.call(name, "get", key)
+        for name in self.servers:
+            self.call(name, "get", "x")
+
+    def read_keys(self):
+        for key in list(self.keys):
+            self.call(self.random.choice(self.servers), "get", key)
 
     def run_clients(self, seconds):
-        """Runs three clients on each server, also after its restarts. Each client waits for its previous operation."""
+        """Runs three clients on each server. Each client waits for its previous operation."""
         self.has_clients = True
         for instance in self.instances.values():
             instance.start_clients()
@@ -233,9 +389,15 @@ class Instance:
     def __init__(self, cluster, app):
         self.cluster, self.app = cluster, app
         self.pending = {}  # The descriptions of the unfinished operations, by their numbers.
-        self.store = cluster.start_store(app, list(cluster.servers), Disk(app, cluster.contents[app.name]))
-        if cluster.has_clients:
-            self.start_clients()
+        app.on_message(self.observe)
+        disk = Disk(app, cluster.contents[app.name], cluster.writers)
+        self.store = cluster.start_store(app, list(cluster.servers), disk)
+
+    def observe(self, message):
+        if not message.best_effort:
+            advice = "use send(payload, destination=name, best_effort=True)"
+            pytest.fail(f"{message.origin} sent a reliable message: {advice}", pytrace=False)
+        self.cluster.senders[message.origin] += 1
 
     def begin(self, method, key, *arguments, then=lambda: None):
         cluster, number = self.cluster, next(self.cluster.numbers)
@@ -272,8 +434,8 @@ class Instance:
 class Disk:
     """Completes each write in a timer, because a crash cancels the timers of its node."""
 
-    def __init__(self, app, contents):
-        self._app, self._contents = app, contents
+    def __init__(self, app, contents, writers):
+        self._app, self._contents, self._writers = app, contents, writers
 
     def names(self):
         return list(self._contents)
@@ -283,6 +445,7 @@ class Disk:
 
     def write(self, name, value, done):
         text = json.dumps(value)
+        self._writers.add(self._app.name)
 
         def complete():
             self._contents[name] = text
