@@ -1,5 +1,7 @@
 """Tests the points marker and --peerster-grades. test_lab.py covers submissions that end the process."""
 
+# cspell:ignore ihook nextitem runtestprotocol
+
 import json
 import sys
 from typing import Any

@@ -1,5 +1,7 @@
 """A pytest plugin for the ``points`` marker, which limits a test's CPU time. Other processes do not use up that time."""
 
+# cspell:ignore getini
+
 import math
 import re
 import signal

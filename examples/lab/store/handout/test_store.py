@@ -255,7 +255,7 @@ def test_random_faults(start_cluster, peerster_seed):
                     cluster.crash_during_write(first, "x", survivor=others[0])
                     holds.enter_context(cluster.separate(others[0]))
             for _ in range(3):
-                cluster.begin_any(draw.choice([first, draw.choice(servers)]), draw.choice("xxxy"))
+                cluster.begin_any(draw.choice([first, draw.choice(servers)]), draw.choice(["x", "x", "x", "y"]))
                 cluster.run(draw.choice([0.002, 0.01, 0.05, 0.05, 0.3]))
             if draw.random() < 0.3:
                 cluster.network.restart(draw.choice([minority, servers]))
