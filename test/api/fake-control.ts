@@ -31,6 +31,7 @@ export class FakeControl implements NodeControl {
   readonly info;
   readonly clock = SYSTEM_CLOCK;
   readonly counters = new PacketCounters();
+  readonly sentRequests = new Map();
   readonly files: FileControl = {
     share: rejectUnsupported,
     shareBytes: rejectUnsupported,
@@ -68,6 +69,10 @@ export class FakeControl implements NodeControl {
   /** Number of registered change listeners and event listeners. */
   get listeners(): number {
     return this.changeListeners.size + this.eventListeners.size;
+  }
+
+  commandBatch<T>(count: number, act: (node: Node, start: number, end: number) => T): T {
+    return this.command((node) => act(node, 0, count));
   }
 
   settle(): void {

@@ -153,7 +153,7 @@ test('the request ID of a rejected request can be reused', async () => {
 });
 
 test('IdempotencyCache evicts the oldest request ID when it is full', async () => {
-  const answers = new IdempotencyCache<number>(2);
+  const answers = new IdempotencyCache<number>({ capacity: 2 });
   const ask = (id: string, answer: number) => answers.getOrRun(id, 0, () => Promise.resolve(answer));
   expect([await ask('a', 1), await ask('b', 2), await ask('c', 3)]).toEqual([1, 2, 3]);
   expect([await ask('b', 9), await ask('c', 9), await ask('a', 9)]).toEqual([2, 3, 9]);

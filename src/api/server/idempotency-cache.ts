@@ -2,12 +2,15 @@
 
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { LIMITS } from '../../core/protocol/limits.js';
+import type { CachedRequest } from '../../node/control/node-control.js';
 import { apiError } from '../api-error.js';
 
-interface CacheEntry<Result> {
-  /** Hash of the request. Only the hash is stored, because the request itself can be as large as 8 KiB. */
-  readonly request: number;
-  readonly getResult: () => Promise<Result>;
+interface CacheOptions<Result> {
+  readonly capacity?: number;
+  /** What a request contains, for error messages. */
+  readonly subject?: string;
+  /** The map that holds the results, if they must outlive the cache object. */
+  readonly entries?: Map<string, CachedRequest<Result>>;
 }
 
 /** Abbreviates a request ID that is within the limit in characters, but not in the UTF-16 units that packets count. */
@@ -23,13 +26,15 @@ export function fitRequestId(id: string): string {
  * is pending. Failures are not cached. When the cache is full, the oldest entry is evicted.
  */
 export class IdempotencyCache<Result> {
-  private readonly entries = new Map<string, CacheEntry<Result>>();
+  private readonly entries: Map<string, CachedRequest<Result>>;
+  private readonly capacity: number;
+  private readonly subject: string;
 
-  /** @param subject What a request contains, for error messages. */
-  constructor(
-    private readonly capacity: number = LIMITS.requestIds,
-    private readonly subject = 'message',
-  ) {}
+  constructor({ capacity = LIMITS.requestIds, subject = 'message', entries = new Map() }: CacheOptions<Result> = {}) {
+    this.entries = entries;
+    this.capacity = capacity;
+    this.subject = subject;
+  }
 
   /**
    * Returns the cached response for `id`, or calls `run` and caches its result. `request` is the fingerprint of the

@@ -54,6 +54,10 @@ export abstract class NodeControlBase {
 
   abstract close(): void;
 
+  commandBatch<T>(count: number, act: (node: Node, start: number, end: number) => T): T {
+    return this.command((node) => act(node, 0, count));
+  }
+
   async addPeer(address: string): Promise<PeerInfo | undefined> {
     const peer = await this.resolve(address);
     return this.command((node) => node.addPeer(peer));

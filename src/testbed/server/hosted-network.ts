@@ -119,7 +119,10 @@ export class HostedNetwork {
   readonly topology: string;
   readonly commands: CommandLog;
   /** The responses of AddNodes, by request ID. */
-  readonly addedNodes = new IdempotencyCache<AddNodesResponse>(MAX_ADD_NODES_RESPONSES, 'list of nodes');
+  readonly addedNodes = new IdempotencyCache<AddNodesResponse>({
+    capacity: MAX_ADD_NODES_RESPONSES,
+    subject: 'list of nodes',
+  });
   readonly request: CreateNetworkRequest | undefined;
   /** Source of randomness for requests that select random nodes. */
   readonly random: Random;

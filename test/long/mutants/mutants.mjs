@@ -134,8 +134,8 @@ export const MUTANTS = [
   {
     name: 'send-returns-before-sync',
     file: 'src/api/methods/send.ts',
-    find: 'if (storage === undefined) return response;',
-    replace: 'return response;',
+    find: 'if (storage === undefined) return result;',
+    replace: 'return result;',
     testFile: 'test/api/batch.test.ts',
   },
   {

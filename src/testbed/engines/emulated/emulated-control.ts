@@ -18,6 +18,7 @@ import {
   type NodeControl,
   type NodeInfo,
   type PeerChange,
+  type SentRequests,
   type StorageControl,
   type StoredResponse,
 } from '../../../node/control/node-control.js';
@@ -62,6 +63,7 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
     private readonly index: number,
     readonly info: NodeInfo,
     readonly counters: PacketCounters,
+    readonly sentRequests: SentRequests,
     private readonly host: EmulatedControlHost,
   ) {
     super();
@@ -94,6 +96,12 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
   command<T>(act: (node: Node) => T): T {
     this.closing.throwIfAborted();
     return this.host.act(this.index, act);
+  }
+
+  /** Runs one step per message, as a replay of the network does. Virtual time does not advance between the steps. */
+  override commandBatch<T>(count: number, act: (node: Node, start: number, end: number) => T): T {
+    for (let index = 0; index < count - 1; index++) this.command((node) => act(node, index, index + 1));
+    return this.command((node) => act(node, count - 1, count));
   }
 
   query<T>(read: (node: Node) => T): T {

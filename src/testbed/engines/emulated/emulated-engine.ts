@@ -415,7 +415,8 @@ export class EmulatedEngine extends LinkedSimulator implements Engine, EmulatedC
     const node = this.nodes.at(index);
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
-    node.control = new EmulatedNodeControl(index, this.infoOf(index), node.counters, this);
+    node.sentRequests ??= new Map();
+    node.control = new EmulatedNodeControl(index, this.infoOf(index), node.counters, node.sentRequests, this);
     if (node.state === 'down' || node.state === 'removed') node.control.markClosed();
     return node.control;
   }

@@ -101,6 +101,8 @@ export class EmulatedNodeSlot {
   /** The interface through which the API controls the node. Created on first use. */
   control: EmulatedNodeControl | undefined;
   counters: PacketCounters | undefined;
+  /** See `NodeControl.sentRequests`. A node that restarts with its memory gets a new control, but keeps these. */
+  sentRequests: EmulatedNodeControl['sentRequests'] | undefined;
   fileDisk: MemoryDisk | undefined;
 
   constructor(
@@ -115,6 +117,7 @@ export class EmulatedNodeSlot {
     this.startedAt = now;
     this.reportedPosition = 0;
     this.deferred = undefined;
+    this.sentRequests = undefined;
     this.counters &&= new PacketCounters();
   }
 }

@@ -18,7 +18,8 @@ import { getNodeIdentity, getVersionVector, toCountersMessage } from '../../../a
 import { checkPathScope, getShareContent, readUploadData } from '../../../api/methods/files.js';
 import { awaitRumors, listMessages, watchRumors } from '../../../api/methods/messages.js';
 import { listPeers, listRoutes } from '../../../api/methods/peers.js';
-import { type PublishListener, readContent } from '../../../api/methods/send.js';
+import type { PublishListener } from '../../../api/methods/send.js';
+import { readContent } from '../../../api/methods/send-request.js';
 import { watchEvents } from '../../../api/methods/watch-events.js';
 import type { ServiceHandlers } from '../../../api/rpc-method.js';
 import { fitRequestId, IdempotencyCache } from '../../../api/server/idempotency-cache.js';

@@ -2,7 +2,7 @@
 // loss, so it would look for a route until the call's timeout.
 
 import { type Interceptor, internalClient } from '../../../api/intercept.js';
-import { readContent } from '../../../api/methods/send.js';
+import { readContent } from '../../../api/methods/send-request.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { NodeServiceClient, SendMessageRequest } from '../../../gen/peerster/v1/node.js';
