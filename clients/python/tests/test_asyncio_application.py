@@ -137,9 +137,9 @@ def test_datagrams_reach_only_their_port(network: Network, payload: bytes) -> No
         for address in (other, 1), (other, 2), ("unknown", 1), (other, 65_535):
             sender.sendto(payload, address)
         server.sendto(*await requests.get())
-        assert await replies.get() == (payload, (other, 65_535))
+        assert await replies.get() == (payload, (socket.gethostbyname(other), 65_535))
         sender.sendto(payload, ("localhost", 65_535))
-        assert await requests.get() == (payload, sender.get_extra_info("sockname"))
+        assert await requests.get() == (payload, ("127.0.0.1", sender.get_extra_info("sockname")[1]))
         await asyncio.sleep(1)
         assert connected.empty() and after_close.empty() and requests.empty()
 
@@ -239,7 +239,6 @@ def test_a_task_can_be_awaited_long_after_it_has_failed(network: Network) -> Non
     ("feature", "main"),
     [
         ("TCP", lambda app: asyncio.open_connection("n2", 80)),
-        ("broadcasts", lambda app: bind(1, ("255.255.255.255", 1))),
         ("subprocesses", lambda app: asyncio.create_subprocess_exec("true")),
     ],
 )
@@ -248,10 +247,9 @@ def test_an_unsupported_feature_is_named(network: Network, feature: str, main: A
         run(network, main)
 
 
-@pytest.mark.parametrize("prefix", ["", "::ffff:"])
-def test_every_node_binds_its_own_socket_to_the_same_port(network: Network, prefix: str) -> None:
+def test_every_node_binds_its_own_socket_to_the_same_port(network: Network) -> None:
     async def main(app: Application) -> socket.socket:
-        other = prefix + ("n2" if app.name == "n1" else "n1"), 50_000
+        other = socket.gethostbyname("n2" if app.name == "n1" else "n1"), 50_000
         sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         sock.bind(("", 50_000))
         await asyncio.sleep(1)
@@ -291,7 +289,7 @@ def test_servers_and_signal_handlers_stay_idle(network: Network) -> None:
         assert signal.getsignal(signal.SIGTERM) is real_handler
         assert [loop.remove_signal_handler(signal.SIGTERM) for _ in range(2)] == [True, False]
         async with await asyncio.start_server(print, port=80) as server:
-            assert server.sockets[0].getsockname() == (app.name, 80)
+            assert server.sockets[0].getsockname() == (app.address, 80)
             with pytest.raises(TimeoutError):
                 await asyncio.wait_for(server.serve_forever(), 5)
         assert not server.is_serving()

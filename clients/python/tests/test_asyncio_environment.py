@@ -212,10 +212,11 @@ def test_a_busy_wait_for_the_clock_fails(network: Network, monkeypatch: pytest.M
 
 
 @pytest.mark.slow
-def test_the_local_engine_keeps_the_real_functions(peerster_network: StartNetwork) -> None:
+def test_the_local_engine_keeps_the_real_clock_and_randomness(peerster_network: StartNetwork) -> None:
     async def main(app: Application) -> list[object]:
         await asyncio.to_thread(time.sleep, 0.001)
         await asyncio.sleep(0.001)
-        return list_functions()
+        return [start < time.monotonic() < start + 900, time.time() > YEAR_2020, random.getstate(), uuid.getnode()]
 
-    assert run(peerster_network(nodes=1, engine="local"), main) == [list_functions()]
+    network, start = peerster_network(nodes=1, engine="local"), time.monotonic()
+    assert run(network, main) == [[True, True, random.getstate(), uuid.getnode()]]

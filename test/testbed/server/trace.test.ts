@@ -7,7 +7,12 @@ import { faults } from '../../../clients/typescript/src/index.js';
 import { type NetworkOptions, toCreateRequest } from '../../../clients/typescript/src/network-options.js';
 import { type DeepPartial, SendMessageRequest } from '../../../src/gen/peerster/v1/node.js';
 import * as api from '../../../src/gen/peerster/v1alpha/network.js';
-import { createPreview, formatPreview } from '../../../src/testbed/server/failure-report/preview.js';
+import {
+  createBestEffortPreview,
+  createPreview,
+  formatPreview,
+  summarizePreview,
+} from '../../../src/testbed/server/failure-report/preview.js';
 import { escapeControls } from '../../../src/text/escape.js';
 import { callError } from '../../api/test-server.js';
 import { startTestServer } from './test-server.js';
@@ -343,6 +348,28 @@ describe('the trace', () => {
     [new TextEncoder().encode('key\0value'), '[9 bytes: "key\\x00value"]'],
   ])('makes payload %# readable', (payload, expected) => {
     expect(escapeControls(formatPreview(createPreview(payload)))).toBe(expected);
+  });
+
+  const id = '\x80'.repeat(20);
+  test.each([
+    ['udp23280035 hello', 'port 9000→53 hello', ':53 hello'],
+    ['udp23280035 ', 'port 9000→53 [0 bytes: ""]', ':53 [0 B]'],
+    ['udp14e914e9ff02::fb hi', 'port 5353→[ff02::fb]:5353 hi', ':5353 hi'],
+    ['udp23280035~hi', 'port 9000→127.0.0.1:53 hi', ':53 hi'],
+    [
+      Buffer.from(`udp23280035 ${`${id}ping`.repeat(5)}`, 'latin1'),
+      `port 9000→53 [120 bytes:${' "ping"'.repeat(5)}]`,
+      `:53 [120 B]${' ping'.repeat(5)}`,
+    ],
+    ['1>2 vote', '1>2 vote', '1>2 vote'],
+    [
+      Buffer.from(`udp23280035 ${id}ping${id}`, 'latin1'),
+      'port 9000→53 [44 bytes: 808080… "ping" 808080…]',
+      ':53 [44 B] ping',
+    ],
+  ])('shows the ports and the printable runs of datagram %#', (payload, line, label) => {
+    const preview = createBestEffortPreview(payload);
+    expect([formatPreview(preview, 60), summarizePreview(preview)]).toEqual([line, label]);
   });
 });
 

@@ -1,8 +1,7 @@
 """An asyncio event loop on top of one ``Application``, so that ordinary asyncio programs run in network time.
 
-The loop has no selector and never waits. Each timer or datagram is a handler of the application, which runs the
-callbacks that are ready and then returns. A datagram is a best-effort message with the prefix ``SOURCE>DESTINATION ``,
-which contains the two ports.
+The loop never waits. Each timer or datagram is a handler of the application, which runs the callbacks that are ready
+and then returns. asyncio's own datagram transport and ``sock_*`` methods run on the virtual sockets of ``_udp``.
 
 All applications share one thread, and asyncio stores the running loop and task per thread. Invariant: this state is
 installed only while the loop's own code runs, and not while a call to the node suspends the application.
@@ -13,28 +12,26 @@ The module uses private parts of asyncio, such as ``Handle._run``, ``_enter_task
 
 import asyncio
 import ctypes
-import errno
 import inspect
 import itertools
 import math
-import re
-import socket
 import sys
 import threading
 import weakref
+from asyncio.selector_events import BaseSelectorEventLoop
 from collections import deque
-from collections.abc import Callable, Coroutine
-from contextlib import suppress
+from collections.abc import Callable, Coroutine, Mapping
 from contextvars import copy_context
 from functools import partial, wraps
-from typing import Any, NoReturn, cast
+from typing import Any, cast
 
 from greenlet import GreenletExit, getcurrent, greenlet
 
-from peerster._asyncio_sockets import IdleServer, SocketView
+from peerster._asyncio_sockets import IdleServer, Selector
 from peerster._environment import Environment, switch_environment, use_environment
 from peerster._log_capture import describe_exception, log_sink
-from peerster.models import Message
+from peerster._network_functions import refuse_tcp
+from peerster._udp import Host, UdpSocket, is_udp, unsupported
 from peerster.sync._channel import current_flush, current_handler
 from peerster.sync._event_sources import SECOND_NS
 from peerster.sync.event_loop import Application, Timer
@@ -51,12 +48,8 @@ With the minimum delay, one second of such polling would take a million handlers
 _MAX_SPIN_DELAY_SECONDS = 0.01
 _MAX_DELAY_SECONDS = 1e9
 """Replaces longer delays, such as infinity. No run lasts these 31 years."""
-_EPHEMERAL_PORTS = range(49_152, 65_536)  # RFC 6335, section 6.
 _WAITER_VARIABLES = {"gather.<locals>._done_callback": "outer", "_wait.<locals>._on_completion": "waiter"}
 """The callbacks that ``gather`` and ``wait`` add to a task, and the closure variables that hold their futures."""
-_LOCAL_HOSTS = "localhost", "127.0.0.1", "::1", "0.0.0.0", "::"
-_IPV4_MAPPED_PREFIX = "::ffff:"  # RFC 4291, section 2.5.5.2.
-_HEADER = re.compile(rb"(\d+)>(\d+) ")
 
 
 def asyncio_application[Result](
@@ -64,10 +57,10 @@ def asyncio_application[Result](
 ) -> Callable[[Application], asyncio.Task[Result]]:
     """Turns a coroutine function into an application with its own asyncio loop. This function is experimental.
 
-    Tasks, ``sleep``, timeouts, queues and locks use network time. ``create_datagram_endpoint`` sends best-effort
-    messages, with node names as hosts. Executor jobs run on the loop's thread. Servers and signal handlers are accepted
-    but stay idle. TCP connections, threads and subprocesses raise ``NotImplementedError``. An exception that no task
-    handles causes HANDLER_FAILED.
+    Tasks, ``sleep``, timeouts, queues and locks use network time. UDP sockets are virtual, and send best-effort
+    messages. Executor jobs run on the loop's thread. Servers and signal handlers are accepted but stay idle. TCP
+    connections, threads and subprocesses raise ``NotImplementedError``. An exception that no task handles causes
+    HANDLER_FAILED.
 
     In virtual time, the application's code also gets network time from the ``time`` module, and seeded values from
     ``random``, ``secrets``, ``os.urandom`` and ``uuid``. The values differ between nodes and between restarts.
@@ -81,12 +74,20 @@ def asyncio_application[Result](
       such as OpenSSL, and generators that were created outside the application stay real. Keys from a test are not
       secret.
     - Pass tasks to ``asyncio.as_completed``, which starts bare coroutines in an arbitrary order.
-    - An address is ``(node name, port)``, and in virtual time all nodes can bind the same port. A datagram can carry
-      8,180 bytes, and a larger one can fail the test. A datagram to an unknown host or a closed port is lost, and UDP
-      broadcasts are not supported. A socket in ``sock=`` supplies only its port and its peer, and ``getaddrinfo``
-      returns the host unchanged.
-    - Other tasks run while an executor job is in ``time.sleep``, but a job that waits for a lock, a queue or the loop
-      blocks the test. Direct use of ``socket``, ``threading`` or ``subprocess`` is not detected.
+    - Each node has an IPv4 address, ``app.address``, and a matching IPv6 address in 2001:2::/96. Node names work as
+      hosts. Lookups find only nodes, ``localhost`` and numeric addresses, and ``gethostname`` returns the node's name.
+      The package ifaddr lists one interface with the node's address, and ``bind`` treats an address of the machine as
+      the node's address.
+    - On every engine, UDP sockets follow the rules of Linux. For example, a socket that is bound to 127.0.0.1 cannot
+      reach other nodes, and a broadcast needs ``SO_BROADCAST``. A broadcast or multicast is one message to each node.
+      A datagram to an unknown address or a closed port is lost without an ICMP error.
+    - A datagram can carry 8,180 bytes, minus the length of the address for broadcast, multicast and IPv6. A larger
+      datagram raises ``NotImplementedError``. So do ``select``, a blocking receive outside an executor job, and the use
+      of a UDP socket that the application has not created, bound or passed as ``sock=``.
+    - Other tasks run while an executor job is in ``time.sleep`` or receives a datagram, but a job that waits for a
+      lock, a queue or the loop blocks the test. A plain TCP socket is real, and can connect to a local database. The
+      sockets of other threads and of native code are real too. Direct use of ``threading`` or ``subprocess`` is not
+      detected.
     - A call to the node that waits suspends all tasks of the application. When a node stops, its tasks are canceled,
       and their ``finally`` blocks cannot reach the network.
     - A failed task that the program keeps fails the test unless it has been awaited, also by a pending ``gather`` or
@@ -114,11 +115,11 @@ def asyncio_application[Result](
         if not isinstance(app, Application):
             raise TypeError("asyncio_application cannot run on peerster.aio.EventLoop: use peerster.EventLoop")
         loop = _Loop(app)
-        if (start_time := app._loop._virtual_start) is not None:
-            epoch = start_time + app._started.clock_offset_micros * 1_000
-            modules, seed = app._modules.loaded(), app._started.random_seed
-            app._environment = Environment(main, modules, seed, app._loop._clock, epoch, loop.block, loop.choose_port)
-            switch_environment(app._environment)  # The EventLoop switches back, and switches for later handlers.
+        start_time = app._loop._virtual_start
+        epoch = None if start_time is None else start_time + app._started.clock_offset_micros * 1_000
+        modules, seed = app._modules.loaded(), app._started.random_seed
+        app._environment = Environment(main, modules, seed, app._loop._clock, epoch, loop.block, loop.host)
+        switch_environment(app._environment)  # The EventLoop switches back, and switches for later handlers.
         return loop.start(main(app))
 
     return start
@@ -184,27 +185,21 @@ def _round_up_delay(seconds: float) -> float:
     return max(math.ceil(nanoseconds / 1_000) / 1e6, _MIN_DELAY_SECONDS)
 
 
-def _unsupported(feature: str, advice: str) -> Any:
-    def fail(*args: object, **options: object) -> NoReturn:
-        raise NotImplementedError(f"asyncio_application does not support {feature}: {advice}")
-
-    return fail
-
-
-class _Loop(asyncio.BaseEventLoop):
+class _Loop(BaseSelectorEventLoop):
     """The loop of one instance. For the calls of its tasks to Peerster, it also acts as the ``current_handler``."""
 
-    create_connection = _unsupported("TCP connections", "use create_datagram_endpoint")
-    sock_connect = sock_accept = sock_recvfrom = sock_sendto = _unsupported("sockets", "use create_datagram_endpoint")
-    create_unix_connection = sock_recv = sock_sendall = add_reader = add_writer = sock_connect
-    subprocess_exec = subprocess_shell = _unsupported("subprocesses", "replace the subprocess with a fake")
-    stop = _unsupported("stopping the loop", "kill the node instead")
+    create_connection = create_unix_connection = sock_accept = refuse_tcp
+    subprocess_exec = subprocess_shell = unsupported("subprocesses", "replace the subprocess with a fake")
+    stop = unsupported("stopping the loop", "kill the node instead")
+    _transports: Mapping[int, Any]
+    _process_events: Callable[[object], None]
 
     def __init__(self, app: Application) -> None:
         self._is_active = self._is_dead = False
-        super().__init__()
         self.app, self.future_numbers = app, itertools.count()
-        self.endpoints: dict[int, _Transport] = {}
+        self.host = Host(self)
+        self._selector = Selector(self.host)
+        super().__init__(self._selector)
         self._ready: deque[Any] = deque()
         self._timers: dict[int, Timer] = {}  # By the ID of the handle, because different handles can be equal.
         self._tasks: set[asyncio.Task[Any]] = set()
@@ -220,8 +215,13 @@ class _Loop(asyncio.BaseEventLoop):
         self._spin_start: float | None = None  # Start of the chain of due timers that has caused the running handler.
         self._signals: set[int] = set()
         self.set_task_factory(lambda _, coroutine, /, **options: _Task(coroutine, loop=self, **options))
-        app.on_message(self.receive_datagram)
+        app.on_message(self.host.receive)
         app._on_stop = self._shut_down
+
+    def _make_self_pipe(self) -> None:
+        """Does nothing, because the loop never waits for its selector."""
+
+    _close_self_pipe = _make_self_pipe
 
     def start[Result](self, main: Coroutine[Any, Any, Result]) -> asyncio.Task[Result]:
         task = self.create_task(main)
@@ -311,6 +311,12 @@ class _Loop(asyncio.BaseEventLoop):
         elif seconds:
             cast(Network, self.app._loop._target).advance(_round_up_delay(seconds))
 
+    def wait_in_job(self, call: str, event: asyncio.Event, timeout: float | None) -> None:
+        """Blocks an executor job. A blocked task would block the application, which could then receive nothing."""
+        if not isinstance(job := getcurrent(), _Job):
+            unsupported(f"a blocking {call} on the loop's thread", "use asyncio.to_thread, or a non-blocking socket")()
+        cast(_Job, job).wait_for(asyncio.wait_for(event.wait(), timeout))
+
     def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
         """Accepts a handler that never runs. A node stops without a signal, and real signals belong to the test."""
         self._signals.add(sig)
@@ -323,7 +329,7 @@ class _Loop(asyncio.BaseEventLoop):
     async def create_server(self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any) -> Any:
         if sock := options.get("sock"):
             sock.close()  # Frees the machine's port for the other nodes.
-        address = self.app.name, int(port or 0) or self.choose_port()
+        address = self.app.address, int(port or 0) or self.host.choose_port()
         return IdleServer(self, address, options.get("start_serving", True))
 
     async def create_unix_server(self, protocol_factory: Any, path: Any = None, **options: Any) -> Any:
@@ -331,43 +337,13 @@ class _Loop(asyncio.BaseEventLoop):
             sock.close()
         return IdleServer(self, path, options.get("start_serving", True))
 
-    async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
-        kind = options.get("type") or socket.SOCK_DGRAM
-        protocol = socket.IPPROTO_UDP if kind == socket.SOCK_DGRAM else socket.IPPROTO_TCP
-        return [(socket.AF_INET, kind, protocol, "", (host or self.app.name, int(port or 0)))]
+    async def sock_connect(self, sock: Any, address: Any) -> None:
+        sock.connect(address) if is_udp(sock) else refuse_tcp()
 
-    async def getnameinfo(self, sockaddr: Any, flags: int = 0) -> tuple[str, str]:
-        return sockaddr[0], str(sockaddr[1])
-
-    def choose_port(self) -> int:
-        while (port := self.app.random.choice(_EPHEMERAL_PORTS)) in self.endpoints:
-            pass
-        return port
-
-    async def create_datagram_endpoint(
-        self, protocol_factory: Any, local_addr: Any = None, remote_addr: Any = None, **options: Any
-    ) -> Any:
-        if sock := options.get("sock"):
-            if sock.type != socket.SOCK_DGRAM or sock.family not in (socket.AF_INET, socket.AF_INET6):
-                raise ValueError(f"invalid sock {sock!r}: must be a UDP socket")
-            addresses = self.app._environment.addresses if self.app._environment else {}
-            with suppress(OSError):  # The socket may be unconnected. On Windows, an unbound socket has no name either.
-                local_addr = addresses.get(sock) or sock.getsockname()
-                remote_addr = sock.getpeername()
-            if sock not in addresses:
-                sock.close()  # Frees the machine's port for the other nodes.
-        port = (int(local_addr[1] or 0) if local_addr else 0) or self.choose_port()
-        if port in self.endpoints:
-            raise OSError(errno.EADDRINUSE, f"port {port} of {self.app.name} is already in use")
-        transport = self.endpoints[port] = _Transport(self, protocol_factory(), port, remote_addr, sock)
-        transport.protocol.connection_made(transport)
-        return transport, transport.protocol
-
-    def receive_datagram(self, message: Message) -> None:
-        payload = message.data or message.text.encode()
-        if message.best_effort and (header := _HEADER.match(payload)) and (end := self.endpoints.get(int(header[2]))):
-            datagram = payload[header.end() :], (message.origin, int(header[1]))
-            self.run_tasks(asyncio.Handle(end.receive, datagram, self, end.context))
+    async def create_datagram_endpoint(self, *args: Any, **options: Any) -> Any:
+        if (sock := options.get("sock")) and is_udp(sock) and not isinstance(sock, UdpSocket):
+            self.host.adopt(sock)  # The test has created the socket.
+        return await super().create_datagram_endpoint(*args, **options)
 
     def run_tasks(self, handle: asyncio.Handle | None = None, spin_start: float | None = None) -> None:
         """Runs ``handle`` and the callbacks that are ready. Raises the first exception that the program did not handle."""
@@ -411,6 +387,10 @@ class _Loop(asyncio.BaseEventLoop):
         self._swap_thread_state()
         try:
             for _ in range(_MAX_ITERATIONS):
+                if not self._is_dead:
+                    self._process_events(self._selector.select())
+                if not self._ready:
+                    return
                 for _ in range(len(self._ready)):
                     if not (handle := self._ready.popleft()).cancelled():
                         for variable, value in variables:  # A task's context was copied from an earlier handler.
@@ -420,8 +400,7 @@ class _Loop(asyncio.BaseEventLoop):
                             _check_interruption(getattr(handle._callback, "__self__", None))
                     if self._is_dead != was_dead:
                         return
-                if not self._ready:
-                    return
+            self.call_soon(bool)  # Causes another handler, because sockets may still be ready.
         finally:
             self._is_active = False
             self._swap_thread_state()
@@ -475,6 +454,7 @@ class _Loop(asyncio.BaseEventLoop):
             An exception from before the shutdown that the program has not handled, or None.
         """
         self._is_dead = True
+        sockets = list(self.host.sockets.values())  # A canceled task would drop its sockets, which causes a warning.
         errors = [task.exception() for task in self._failed_tasks if task._log_traceback and not self._is_awaited(task)]
         errors = [error for error in errors if not isinstance(error, asyncio.CancelledError)]
         if not self.app._loop._is_closed:  # A crash can come between a routine timeout and the code that handles it.
@@ -491,61 +471,9 @@ class _Loop(asyncio.BaseEventLoop):
                 self._run_ready()
         else:  # Leak the tasks that ignore cancellation, because finalizing them could loop forever, even at exit.
             ctypes.pythonapi.Py_IncRef(ctypes.py_object(self._tasks))
-        for endpoint in self.endpoints.values():
-            endpoint.close_socket()
+        for transport in self._transports.values():  # Prevents the warning about an unclosed transport.
+            transport._sock, transport._conn_lost = None, 1
+        for sock in [*sockets, *self.host.sockets.values()]:
+            UdpSocket.close(cast(UdpSocket, sock))
         self.close()
         return next(iter([*self._errors, *errors]), None)
-
-
-class _Transport(asyncio.DatagramTransport):
-    def __init__(self, loop: _Loop, protocol: asyncio.DatagramProtocol, port: int, peer: Any, sock: Any) -> None:
-        self._loop, self.protocol, self._port, self.context = loop, protocol, port, copy_context()
-        self._peer = peer and self._resolve(peer)
-        self._program_socket = sock
-        self._mapped_addresses: dict[tuple[str, int], Any] = {}  # A dual-stack program expects replies in its own form.
-        view = SocketView(socket.SOCK_DGRAM, (loop.app.name, port), self._peer)
-        super().__init__({"sockname": view.address, "peername": self._peer, "socket": view})
-
-    def _resolve(self, address: Any) -> tuple[str, int]:
-        host = address[0].removeprefix(_IPV4_MAPPED_PREFIX)
-        if host in ("<broadcast>", "255.255.255.255"):
-            _unsupported("broadcasts", "send to each (node name, port) address")()
-        return self._loop.app.name if host in _LOCAL_HOSTS else host, int(address[1])
-
-    def sendto(self, data: Any, addr: Any = None) -> None:
-        address = self._resolve(addr) if addr else self._peer
-        if not address or self._peer not in (None, address):
-            raise ValueError(f"invalid address {addr!r}: must be {self._peer or '(node name, port)'}")
-        if addr and addr[0].startswith(_IPV4_MAPPED_PREFIX):
-            self._mapped_addresses[address] = addr
-        payload = b"%d>%d %b" % (self._port, address[1], data)
-        is_text = payload.isascii() and payload.decode().isprintable()  # Text is readable in a failure report.
-        if not self.is_closing():
-            send = partial(self._loop.app.node.send, destination=address[0], best_effort=True)
-            self._loop.call_soon(send, payload.decode() if is_text else payload)
-
-    def receive(self, data: bytes, sender: tuple[str, int]) -> None:
-        if self._peer in (None, sender) and not self.is_closing():
-            self.protocol.datagram_received(data, self._mapped_addresses.get(sender, sender))
-
-    def get_protocol(self) -> asyncio.BaseProtocol:
-        return self.protocol
-
-    def get_write_buffer_size(self) -> int:
-        return 0
-
-    def is_closing(self) -> bool:
-        return self._loop.endpoints.get(self._port) is not self
-
-    def close(self) -> None:
-        if not self.is_closing():
-            del self._loop.endpoints[self._port]
-            self.close_socket()
-            self._loop.call_soon(self.protocol.connection_lost, None)
-
-    abort = close
-
-    def close_socket(self) -> None:
-        """Closes the socket that the program has passed as ``sock``, which the transport owns."""
-        if self._program_socket:
-            self._program_socket.close()

@@ -1,4 +1,4 @@
-"""The clocks, the randomness and the UDP ports that the standard library shows to an asyncio application.
+"""The clocks, the randomness and the network that the standard library shows to an asyncio application.
 
 Invariant: the standard library's functions are replaced only while a handler of such an application runs. The test's
 own code therefore always finds the originals, and can start and stop freezegun or time-machine in any order.
@@ -9,7 +9,6 @@ thread. Other threads are therefore unaffected, and a ``_Redirect`` that the pro
 
 import os
 import random
-import socket
 import sys
 import threading
 import time
@@ -19,9 +18,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any
-from weakref import WeakKeyDictionary
 
+from peerster import _network_functions
 from peerster._references import Place, find_function_references, find_references, read
+from peerster._udp import Host
 
 _REAL_PACKAGES = frozenset(
     "peerster pytest_peerster grpc logging threading concurrent multiprocessing subprocess tempfile "
@@ -30,6 +30,8 @@ _REAL_PACKAGES = frozenset(
 """Packages that deal with the real world even if an application calls them."""
 _FORWARDING_MODULES = frozenset({__name__, "random", "secrets", "uuid"})
 """Modules that act on behalf of their caller."""
+_WRAPPED_MODULES = frozenset({"freezegun.api", "ifaddr._posix", "ifaddr._win32"})
+"""Modules whose Python functions get a redirect. Any other Python function in a replaced place is a test's mock."""
 _MAX_CLOCK_READS = 1_000_000
 """Number of clock reads in one handler that indicates a busy wait."""
 _UUID_STATE = "_last_timestamp _last_timestamp_v6 _last_timestamp_v7 _last_counter_v7 _generate_time_safe".split()
@@ -44,9 +46,10 @@ class Environment:
         modules: The instance's private modules, which are not in ``sys.modules`` between its handlers.
         seed: The seed of the instance.
         clock: Returns the network time in nanoseconds.
-        epoch: The node's Unix time at network time 0, in nanoseconds.
+        epoch: The node's Unix time at network time 0, in nanoseconds. None in real time, where the clocks and the
+            randomness stay real.
         sleep: Blocks the caller for a number of seconds of network time.
-        choose_port: Returns a free UDP port.
+        host: The instance's sockets and resolver.
     """
 
     def __init__(
@@ -55,14 +58,14 @@ class Environment:
         modules: Mapping[str, ModuleType],
         seed: str,
         clock: Callable[[], int],
-        epoch: int,
+        epoch: int | None,
         sleep: Callable[[float], object],
-        choose_port: Callable[[], int],
+        host: Host,
     ) -> None:
-        self._clock, self._epoch, self.sleep, self.choose_port = clock, epoch, sleep, choose_port
+        self._clock, self._epoch, self.sleep, self.host = clock, epoch or 0, sleep, host
+        self.is_virtual = epoch is not None
         # The generators are separate, so that a program that calls random.seed(0) still gets unique IDs.
         self.random, self.entropy = random.Random(f"{seed}/random"), random.Random(f"{seed}/entropy")
-        self.addresses: WeakKeyDictionary[socket.socket, tuple[Any, ...]] = WeakKeyDictionary()
         host_id = random.Random(f"{seed}/host").getrandbits(48) | 1 << 40  # See RFC 9562, section 6.10.
         self.uuid_state: dict[str, object] = dict.fromkeys(_UUID_STATE) | {"_node": host_id}
         self.read_count = 0
@@ -107,15 +110,6 @@ def _seed(environment: Environment, original: Any, generator: random.Random, a: 
     return original(generator, environment.entropy.getrandbits(256) if a is None else a, version)
 
 
-def _bind(environment: Environment, original: Any, sock: socket.socket, address: Any) -> None:
-    """Only records the address of a UDP socket, because all nodes would compete for the machine's ports."""
-    if sock.type != socket.SOCK_DGRAM or sock.family not in (socket.AF_INET, socket.AF_INET6):
-        original(sock, address)
-    else:
-        wildcard, _, *scope = super(socket.socket, sock).getsockname()
-        environment.addresses[sock] = address[0] or wildcard, address[1] or environment.choose_port(), *scope
-
-
 def _random_function(name: str) -> Replacement:
     return lambda environment, _, /, *args, **options: getattr(environment.random, name)(*args, **options)
 
@@ -140,11 +134,10 @@ _FUNCTIONS: dict[Place, Replacement] = {
     **{(random, name): _random_function(name) for name in random.__all__ if hasattr(random.Random, name)},
 }
 _FUNCTIONS = {place: replacement for place, replacement in _FUNCTIONS.items() if hasattr(*place)}
-_METHODS: dict[Place, Replacement] = {
-    (random.Random, "seed"): _seed,
-    (socket.socket, "bind"): _bind,
-    (socket.socket, "getsockname"): lambda environment, get, sock: environment.addresses.get(sock) or get(sock),
-}
+_FUNCTIONS |= _network_functions.FUNCTIONS
+_METHODS: dict[Place, Replacement] = {(random.Random, "seed"): _seed, **_network_functions.METHODS}
+_NETWORK_REPLACEMENTS = {*_network_functions.FUNCTIONS.values(), *_network_functions.METHODS.values()}
+"""The replacements that apply on every engine and to every caller. They take the host instead of the environment."""
 
 
 @dataclass(eq=False)
@@ -155,7 +148,9 @@ class _Redirect:
     replacement: Replacement
 
     def __call__(self, /, *args: Any, **options: Any) -> Any:
-        if (environment := _thread.environment) is not None:
+        if (environment := _thread.environment) is not None and self.replacement in _NETWORK_REPLACEMENTS:
+            return self.replacement(environment.host, self.original, *args, **options)
+        if environment is not None and environment.is_virtual:
             frame = sys._getframe().f_back
             while frame and frame.f_globals.get("__name__") in _FORWARDING_MODULES:
                 frame = frame.f_back
@@ -198,7 +193,7 @@ class _Patches:
             is_original = type(function) is BuiltinFunctionType or isinstance(
                 getattr(function, "__self__", None), random.Random
             )
-            if is_original or getattr(function, "__module__", None) == "freezegun.api":
+            if is_original or getattr(function, "__module__", None) in _WRAPPED_MODULES:
                 redirect = _Redirect(function, replacement)
                 self.known[id(function)] = self.known[id(redirect)] = redirect
 
@@ -276,7 +271,7 @@ def switch_environment(environment: Environment | None) -> None:
         with _lock:
             _patches.thread_count += (environment is not None) - (_thread.environment is not None)
             _thread.environment = environment
-            _patches.select_uuid_state(environment)
+            _patches.select_uuid_state(environment if environment and environment.is_virtual else None)
             if environment is not None:
                 environment.read_count = 0
                 _patches.install(environment.places)

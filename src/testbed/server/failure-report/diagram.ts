@@ -9,7 +9,7 @@ import { formatSeconds } from '../../checker/format.js';
 import { stateAfter } from './message-fates.js';
 import type { SentMessage } from './message-index.js';
 import type { Send } from './message-sample.js';
-import { formatPreview, shorten } from './preview.js';
+import { shorten, summarizePreview } from './preview.js';
 import type { Note, TracedDelivery, TraceEvent } from './trace.js';
 import { describeEvent, formatMessageNumber, type TraceView } from './trace-text.js';
 
@@ -162,7 +162,7 @@ class Diagram {
     const hasArrow = this.names.includes(message.destination) && !this.view.losses.has(message);
     const destination = hasArrow || message.destination === '' ? '' : `→${shorten(message.destination, 12)} `;
     const prefix = `${formatMessageNumber(message)} ${destination}`;
-    const content = escapeControls(`${message.topic && `[${message.topic}] `}${formatPreview(message.payload)}`);
+    const content = escapeControls(`${message.topic && `[${message.topic}] `}${summarizePreview(message.payload)}`);
     return prefix + abbreviate(content, MAX_LABEL_LENGTH - prefix.length);
   }
 

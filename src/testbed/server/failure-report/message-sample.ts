@@ -5,6 +5,7 @@
 // informative, whereas the messages between them are only counted.
 
 import type { SentMessage } from './message-index.js';
+import { listWords } from './preview.js';
 
 /** The event of sending a message. */
 export interface Send {
@@ -62,9 +63,12 @@ function groupSimilar(messages: readonly Send[], isNodeName: SampleOptions['isNo
   const series = new Map<string, Send[]>();
   const mask = (word: string) => (/\d/.test(word) && !isNodeName(word) ? '#' : word);
   for (const message of messages) {
-    const { text, byteCount } = message.message.payload;
+    const { payload } = message.message;
     // The length of the numbers determines where a long payload was cut off, so only the first words count.
-    const words = byteCount === undefined ? (text.split('…', 1)[0]?.match(/[\p{L}\w.+-]+/gu) ?? []) : [];
+    const words =
+      payload.byteCount === undefined
+        ? (payload.text.split('…', 1)[0]?.match(/[\p{L}\w.+-]+/gu) ?? [])
+        : listWords(payload);
     const key = [toChannelKey(message), ...words.slice(0, MAX_COMPARED_WORDS).map(mask)].join(' ');
     if (series.get(key)?.push(message) === undefined) series.set(key, [message]);
   }

@@ -22,7 +22,7 @@ import { describeLinks } from '../../scenario/faults/link-selector.js';
 import { isSelfOrganizing } from '../../scenario/membership.js';
 import { chooseAccepted, isSameLogEntry, SentMessage, SentMessageIndex } from './message-index.js';
 import { type Send, sampleMessages } from './message-sample.js';
-import { createPreview, hashPayload, type Payload, shorten } from './preview.js';
+import { createBestEffortPreview, createPreview, hashPayload, type Payload, shorten } from './preview.js';
 import { RunDigest } from './run-digest.js';
 
 /** Maximum number of sends, deliveries and waits. A full buffer drops its oldest quarter. */
@@ -207,7 +207,7 @@ export class Trace {
         wants: (kind) => kind === 'client' || kind === 'dropped',
         onEvent: (at, source, event) => index.onEvent(at, this.nameOf(source), event),
       });
-    const [origin, preview] = [this.nameOf(node), createPreview(payload)];
+    const [origin, preview] = [this.nameOf(node), (bestEffort ? createBestEffortPreview : createPreview)(payload)];
     const destination = this.isNodeName(name) ? name : shorten(name).normalize();
     const isRetried = (each: SentMessage) => each.requestId === requestId;
     let message = requestId === '' ? undefined : index.listIdentical(origin, destination, preview.hash).find(isRetried);
@@ -337,9 +337,10 @@ export class Trace {
     const at = fromTimestamp(acceptTime) - this.engine.time.toWall(0);
     const acceptance = { at, offset, startedAt: this.network.recorder.startedAt(node) };
     const identical = this.index.listIdentical(origin, name, hash).filter((each) => each.kind === kind);
+    const preview = received.bestEffort ? createBestEffortPreview : createPreview;
     const message =
       chooseAccepted(identical, acceptance) ??
-      new SentMessage(kind, origin, name, createPreview(received.data ?? received.text, hash));
+      new SentMessage(kind, origin, name, preview(received.data ?? received.text, hash));
     const repeat = isSameLogEntry(message, acceptance) ? 'replay' : 'duplicate';
     if (kind === 'private') message.logEntry ??= { offset, at };
     return [message, repeat];

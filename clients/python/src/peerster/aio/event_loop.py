@@ -25,6 +25,7 @@ import grpc
 from google.protobuf.message_factory import GetMessageClass
 
 from peerster import _requests as to
+from peerster._addresses import Directory
 from peerster._clock import monotonic_ns
 from peerster._environment import Environment, use_environment
 from peerster._fork import is_inherited, track
@@ -108,8 +109,13 @@ class Application:
         self._accepted_sends: dict[tuple[str, str], SentMessage] = {}
         # Releases the instance's resources, and returns an exception that the instance has not reported yet.
         self._on_stop: Callable[[], BaseException | None] | None = None
-        self._environment: Environment | None = None  # Set by asyncio_application in virtual time.
+        self._environment: Environment | None = None  # Set by asyncio_application.
         self._modules = PrivateModules()  # Empty unless load_application has started the instance.
+
+    @property
+    def address(self) -> str:
+        """The node's IPv4 address for the sockets of ``asyncio_application``, for example ``"198.18.0.1"``."""
+        return str(self._loop._directory.address_of(self.name))
 
     def on_message(self, handler: Callable[[Message], object], *, topic: str | None = None) -> None:
         """Calls ``handler`` with each entry of the node's log, including the node's own messages and gaps.
@@ -300,6 +306,7 @@ class EventLoop:
             raise ValueError("clock_skew requires a network, because the offsets are drawn from its seed")
         self._target, self._clock_skew = target, clock_skew
         self._methods = _tunneled_methods(target) if isinstance(target, Network) else {}
+        self._directory = Directory(target, is_network=isinstance(target, Network))
         self._source: NetworkSource | NodeSource | None = None
         self._factories: list[tuple[Callable[[Application], object], dict[str, Any]]] = []
         self._apps: dict[int, Application] = {}
