@@ -1,4 +1,4 @@
-"""Build hook that adds the Peerster program to the wheel and to the source distribution."""
+"""Build hook that adds the Peerster program and the .proto files to the wheel and to the source distribution."""
 
 import shutil
 import subprocess
@@ -30,6 +30,9 @@ class ProgramHook(BuildHookInterface):
         for pattern in PROGRAM_FILES:
             for path in (clone / "dist").glob(pattern):
                 build_data["force_include"][str(path)] = f"{target}/{path.name}"
+        target = "src/peerster/proto" if self.target_name == "sdist" else "peerster/proto"
+        for path in (clone / "proto").rglob("*.proto"):
+            build_data["force_include"][str(path)] = f"{target}/{path.relative_to(clone / 'proto').as_posix()}"
 
 
 def _find_build_command() -> list[str]:

@@ -31,6 +31,7 @@ export function testWheel(wheel) {
     python3 -m venv env
     export PATH=/nonexistent
     env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}[node]' pytest
+    test -f env/lib/python*/site-packages/peerster/proto/peerster/v1alpha/network.proto
     env/bin/python example.py
     env/bin/pytest -q test_gossip.py
     env/bin/python cluster.py`;
