@@ -183,6 +183,13 @@ verify-broadcast-trees:
 verify-engine-agreement:
 	@node test/long/engine-agreement.mjs --check $(ARGS)
 
+## Searches real UDP libraries for bugs, checks that their seeds replay, and updates docs/studies/libraries.md.
+## Duration: 10 minutes
+## Requires: Linux with user namespaces, iproute2, Python; downloads the libraries
+## ARGS: [--seeds=20] [LIBRARY]...
+verify-libraries: venv
+	@$(VENV)/bin/python studies/libraries/main.py $(ARGS)
+
 ## Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.
 ## Duration: 30 minutes
 ## ARGS: [--runs=10000] [--shards=20]

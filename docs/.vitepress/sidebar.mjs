@@ -39,7 +39,7 @@ const SECTIONS = {
   ),
   Studies: inDirectory(
     'studies',
-    'benchmarks scaling congestion seed-search serf engine-agreement theory dissemination protocols',
+    'benchmarks scaling congestion seed-search libraries serf engine-agreement theory dissemination protocols',
   ),
   Development: inDirectory('development', 'extend long-running-checks release'),
   Design: inDirectory('design', 'core sender private-messages log storage start-up simulation event-loop'),
