@@ -4,7 +4,7 @@
 for the event loop and stores its options, but which is never bound, connected or used to send.
 
 A message starts with a header: ``udp``, the source port and the destination port with four hexadecimal digits each, the
-destination address unless it is the receiver's IPv4 address, and a space. An example is ``udpc35014e9224.0.0.251 ``.
+destination address unless it is the receiver's IPv4 address, and a space. An example is ``udp14e914e9224.0.0.251 ``.
 A tilde stands for ``127.0.0.1`` and the space, which keeps the size limit the same for this address. The server's
 failure-report/preview.ts also reads the header.
 """
@@ -22,15 +22,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import cache
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Any, NoReturn, cast
+from typing import Any, NoReturn, cast
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from peerster._addresses import IPV4_RANGE, Address, is_in_network
 from peerster._resolver import Resolver, parse_address, to_ipv6, to_socket_address
 from peerster.models import Message
-
-if TYPE_CHECKING:
-    from peerster._asyncio_loop import _Loop
 
 type Endpoint = tuple[Address, int]
 
@@ -110,9 +107,9 @@ def _virtual_class(cls: type) -> type:
 
 
 class Host:
-    """The UDP stack of one instance of an application."""
+    """The UDP stack of one instance of an application, whose asyncio loop creates it."""
 
-    def __init__(self, loop: _Loop) -> None:
+    def __init__(self, loop: Any) -> None:
         self.loop, self.name, self.directory = loop, loop.app.name, loop.app._loop._directory
         self.resolver = Resolver(self.directory, self.name)
         self.addresses = {version: self.directory.address_of(self.name, version) for version in (4, 6)}
@@ -142,7 +139,7 @@ class Host:
     def choose_port(self) -> int:
         while self._ports.get(port := self.loop.app.random.choice(_EPHEMERAL_PORTS)):
             pass
-        return port
+        return int(port)
 
     def bind(self, sock: socket.socket, address: Address, port: int) -> None:
         state, port = _states[sock], port or self.choose_port()
