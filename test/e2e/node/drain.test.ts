@@ -1,9 +1,10 @@
 // Tests the graceful stop on real sockets. test/simulation/drain.test.ts covers the protocol.
 
 import { createChannel, createClient } from 'nice-grpc';
-import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from '../../../clients/typescript/src/connect.js';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
+import { TestScope } from '../../../clients/typescript/src/testing/test-scope.js';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { main } from '../../../src/cli/main.js';
 import {
@@ -153,9 +154,18 @@ test('the TypeScript client reports a failed handover', async () => {
   await expect(node.shutdown()).rejects.toMatchObject({ reason: 'HANDOVER_FAILED' });
 });
 
-test('closing a fixture does not drain', async () => {
+test('closing a member that is still joining warns about its message', async () => {
+  using warn = vi.spyOn(console, 'warn').mockImplementation(() => {});
   const node = await startNode({ cluster: 'test', join: [SILENT_ADDRESS] });
   await node.send('hello');
   await node.close();
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('stopped with 1 message'));
+});
+
+test('closing a fixture does not drain', async () => {
+  const scope = new TestScope(0);
+  const node = await scope.track(() => startNode({ cluster: 'test', join: [SILENT_ADDRESS] }));
+  await node.send('hello');
+  await scope.close();
   expect(node.program.output.join('\n')).not.toMatch(/handing over|stopped with/);
 });
