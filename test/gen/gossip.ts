@@ -913,7 +913,14 @@ export interface PrivateMessage {
     | number
     | undefined;
   /** The route repair fields. Sent only to peers that have announced the routes capability. */
-  route: RouteHeader | undefined;
+  route:
+    | RouteHeader
+    | undefined;
+  /**
+   * Up to 53 more bits of `id`, whose 32 bits alone would let distinct messages pass for duplicates (M8). Relays of
+   * Peerster 1.2 and earlier remove the field.
+   */
+  idExtension?: bigint | undefined;
 }
 
 /** A request for a block (a file chunk or a metafile), identified by its hash. */
@@ -1404,7 +1411,14 @@ export interface RouteAck {
     | number
     | undefined;
   /** What has happened to the packet. Unknown values mean ROUTE_OUTCOME_NO_ROUTE. */
-  outcome?: RouteOutcome | undefined;
+  outcome?:
+    | RouteOutcome
+    | undefined;
+  /**
+   * The `id_extension` of the private message that the destination has received. The holder ignores the acknowledgment
+   * if its message has another value, because two packets can have the same `ack_id`.
+   */
+  idExtension?: bigint | undefined;
 }
 
 /**
@@ -2854,6 +2868,7 @@ function createBasePrivateMessage(): PrivateMessage {
     previous: undefined,
     sendId: undefined,
     route: undefined,
+    idExtension: undefined,
   };
 }
 
@@ -2888,6 +2903,12 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     }
     if (message.route !== undefined) {
       RouteHeader.encode(message.route, writer.uint32(162).fork()).join();
+    }
+    if (message.idExtension !== undefined) {
+      if (BigInt.asUintN(64, message.idExtension) !== message.idExtension) {
+        throw new globalThis.Error("value provided for field message.idExtension of type uint64 too large");
+      }
+      writer.uint32(168).uint64(message.idExtension);
     }
     return writer;
   },
@@ -2985,6 +3006,14 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
             message.route = RouteHeader.decode(reader, reader.uint32());
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.idExtension = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3021,6 +3050,11 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
         ? globalThis.Number(object.send_id)
         : undefined,
       route: isSet(object.route) ? RouteHeader.fromJSON(object.route) : undefined,
+      idExtension: isSet(object.idExtension)
+        ? BigInt(object.idExtension)
+        : isSet(object.id_extension)
+        ? BigInt(object.id_extension)
+        : undefined,
     };
   },
 
@@ -3056,6 +3090,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     if (message.route !== undefined) {
       obj.route = RouteHeader.toJSON(message.route);
     }
+    if (message.idExtension !== undefined) {
+      obj.idExtension = message.idExtension.toString();
+    }
     return obj;
   },
 
@@ -3075,6 +3112,9 @@ export const PrivateMessage: MessageFns<PrivateMessage> = {
     message.sendId = object.sendId ?? undefined;
     message.route = (object.route !== undefined && object.route !== null)
       ? RouteHeader.fromPartial(object.route)
+      : undefined;
+    message.idExtension = (object.idExtension !== undefined && object.idExtension !== null)
+      ? BigInt(object.idExtension)
       : undefined;
     return message;
   },
@@ -6185,7 +6225,7 @@ export const RouteReply: MessageFns<RouteReply> = {
 };
 
 function createBaseRouteAck(): RouteAck {
-  return { id: undefined, outcome: undefined };
+  return { id: undefined, outcome: undefined, idExtension: undefined };
 }
 
 export const RouteAck: MessageFns<RouteAck> = {
@@ -6195,6 +6235,12 @@ export const RouteAck: MessageFns<RouteAck> = {
     }
     if (message.outcome !== undefined) {
       writer.uint32(16).int32(message.outcome);
+    }
+    if (message.idExtension !== undefined) {
+      if (BigInt.asUintN(64, message.idExtension) !== message.idExtension) {
+        throw new globalThis.Error("value provided for field message.idExtension of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.idExtension);
     }
     return writer;
   },
@@ -6228,6 +6274,14 @@ export const RouteAck: MessageFns<RouteAck> = {
             message.outcome = reader.int32() as any;
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.idExtension = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6244,6 +6298,11 @@ export const RouteAck: MessageFns<RouteAck> = {
     return {
       id: isSet(object.id) ? globalThis.Number(object.id) : undefined,
       outcome: isSet(object.outcome) ? routeOutcomeFromJSON(object.outcome) : undefined,
+      idExtension: isSet(object.idExtension)
+        ? BigInt(object.idExtension)
+        : isSet(object.id_extension)
+        ? BigInt(object.id_extension)
+        : undefined,
     };
   },
 
@@ -6255,6 +6314,9 @@ export const RouteAck: MessageFns<RouteAck> = {
     if (message.outcome !== undefined) {
       obj.outcome = routeOutcomeToJSON(message.outcome);
     }
+    if (message.idExtension !== undefined) {
+      obj.idExtension = message.idExtension.toString();
+    }
     return obj;
   },
 
@@ -6265,6 +6327,9 @@ export const RouteAck: MessageFns<RouteAck> = {
     const message = createBaseRouteAck();
     message.id = object.id ?? undefined;
     message.outcome = object.outcome ?? undefined;
+    message.idExtension = (object.idExtension !== undefined && object.idExtension !== null)
+      ? BigInt(object.idExtension)
+      : undefined;
     return message;
   },
 };

@@ -113,12 +113,12 @@ test('a small retention size shortens only the keys of the busiest origin', () =
 });
 
 test.each([
-  { count: 300, kept: 300 },
-  { count: 1_000, kept: 304 },
+  { count: 200, kept: 200 },
+  { count: 1_000, kept: 238 },
 ])('a retention size of 256 KiB has room for the last $kept of $count origins with one key each', ({ count, kept }) => {
   const filter = new DuplicateFilter();
   const origins = Array.from({ length: count }, (_, index) => `n${10_000 + index}`);
-  for (const origin of origins) filter.add(origin, Number.MAX_SAFE_INTEGER);
+  for (const origin of origins) filter.add(origin, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
   const restored = new DuplicateFilter();
   for (const record of encodeReceivedKeys(filter, 262_144)) readReceivedKeys(record, restored);
   expect([...restored.keysByOrigin.keys()]).toEqual(origins.slice(-kept));

@@ -2,6 +2,10 @@
 // record of the first attempt (T7 in docs/reference/extensions.md).
 //
 // Both copies are ordinary rumors, which nodes store and forward. Each node hides the copy that it accepts second.
+//
+// A key has 53 bits and is compared with up to 131,072 others, so a false match would hide one message in 10¹¹, which a
+// busy network publishes in weeks. The filter therefore also compares a second hash, the *check*. The log stores only keys,
+// so the check is missing for the entries from before a restart, until they leave the window.
 
 import { fingerprint, fingerprintBytes } from '../hashing/fingerprint.js';
 import type { Content } from '../protocol/content.js';
@@ -9,11 +13,13 @@ import { nodeNameOf } from '../protocol/epoch.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { ClusterFields, MessageRumor } from '../protocol/packet.js';
 
+const NO_CHECK = -1;
+
 /** Remembers the requests of at least the last `LIMITS.retryWindow` log entries. */
 export class RetryFilter {
-  /** Fingerprints in two generations. When `recent` is full, it replaces `older`. */
-  private recent = new Set<number>();
-  private older = new Set<number>();
+  /** The checks by key, in two generations. When `recent` is full, it replaces `older`. */
+  private recent = new Map<number, number>();
+  private older = new Map<number, number>();
 
   /**
    * @param seed Secret seed of the fingerprints, so that one origin cannot suppress the messages of another.
@@ -23,7 +29,7 @@ export class RetryFilter {
     private readonly seed: number,
     keys: readonly number[] = [],
   ) {
-    for (const key of keys) this.add(key);
+    for (const key of keys) this.remember(key, NO_CHECK);
   }
 
   /** Returns the fingerprint of the node name, the request and the content of a message that has a request ID. */
@@ -33,12 +39,19 @@ export class RetryFilter {
     return fingerprintContent(content, fingerprint(nodeNameOf(origin), request / 2 ** 32, request));
   }
 
-  /** Records the key of a message. Returns whether an earlier message had the same key. */
-  add(key: number): boolean {
-    const isRetry = this.recent.has(key) || this.older.has(key);
-    if (this.recent.size >= LIMITS.retryWindow) [this.older, this.recent] = [this.recent, new Set()];
-    this.recent.add(key);
-    return isRetry;
+  /** Records a message under the result of `keyOf`. Returns whether the message is a retry. */
+  add(key: number, { cluster }: MessageRumor): boolean {
+    const { requestId, requestIndex } = cluster as ClusterFields;
+    // V8 stores an integer of 30 bits without an allocation.
+    const check = fingerprint(requestId, requestIndex, ~this.seed) >>> 2;
+    const known = this.recent.get(key) ?? this.older.get(key);
+    this.remember(key, check);
+    return known === check || known === NO_CHECK;
+  }
+
+  private remember(key: number, check: number): void {
+    if (this.recent.size >= LIMITS.retryWindow) [this.older, this.recent] = [this.recent, new Map()];
+    this.recent.set(key, check);
   }
 }
 

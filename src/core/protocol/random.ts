@@ -4,6 +4,11 @@
  */
 export type SecureRandom = Pick<Random, 'next' | 'below'>;
 
+/** Returns a uniformly distributed integer from 0 to 2⁵³−1. */
+export function drawUint53(random: SecureRandom): number {
+  return random.below(2 ** 21) * 2 ** 32 + random.next();
+}
+
 /**
  * A deterministic pseudorandom number generator (xoroshiro64**, Blackman and Vigna 2018). The state is only two words,
  * so every emulated node can have its own generator. The output is not cryptographically secure.

@@ -34,6 +34,8 @@ interface Acceptance<From> {
    * of a sent private message. Set only in a log on a disk.
    */
   readonly requestKey?: number | undefined;
+  /** The `idExtension` of a private message that has a `requestKey`. */
+  readonly idExtension?: number | undefined;
   /** Number of consecutive route rumors that directly precede the message in its origin. Undefined means 0. */
   readonly routeCount?: number | undefined;
 }

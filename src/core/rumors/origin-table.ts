@@ -62,7 +62,7 @@ export interface OriginPolicy {
   /** Called with the last rumor of each accepted rumor batch, which becomes the newest rumor of its origin. */
   onAccepted?(origin: Origin, rumor: Rumor): void;
   /** Recognizes a message that a client has published twice. `add` returns whether the key was already recorded. */
-  readonly retries?: { keyOf(message: MessageRumor): number; add(key: number): boolean };
+  readonly retries?: { keyOf(message: MessageRumor): number; add(key: number, message: MessageRumor): boolean };
   /** Records the publication time of an origin's newest rumor without the rumor itself, for example after a restart. */
   recordPublication?(origin: Origin, publishedAt: number | undefined): void;
   /** Returns the time from which an origin's age is measured. The age determines whether the origin is silent. */

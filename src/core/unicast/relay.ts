@@ -148,7 +148,7 @@ export class Relay {
    * Returns `loop` if the acknowledgment is a queue report that seems to circulate.
    */
   onAck(ack: RouteAck, from: Peer): DropReason | undefined {
-    const { id, outcome } = ack;
+    const { id, outcome, idExtension } = ack;
     const relayed = this.relayed.get(id);
     if (relayed?.to !== from) return undefined;
     if (outcome === RouteOutcome.delivered) this.pending.get(relayed.pendingKey ?? '')?.queued.onDelivered();
@@ -157,8 +157,8 @@ export class Relay {
     // forgot its ID in a restart, the recorded hops form a cycle, in which the report would circulate forever.
     else if (++relayed.reportCount > MAX_FORWARDED_REPORTS) return 'loop';
     // An acknowledgment that arrives as a numbered packet stays one, so that each hop retransmits it if it is lost.
-    if (sequenceOf(ack) === 0) this.node.sendAck(id, outcome, relayed.from);
-    else this.node.queues.enqueue(routeAck(id, outcome), relayed.from);
+    if (sequenceOf(ack) === 0) this.node.sendAck(id, outcome, relayed.from, idExtension);
+    else this.node.queues.enqueue(routeAck(id, outcome, idExtension), relayed.from);
     return undefined;
   }
 

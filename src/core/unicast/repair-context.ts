@@ -8,7 +8,7 @@ import { type PacketQueues, type Peer, sendUnqueued } from '../protocol/context.
 import type { RouteRepairStep } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, RouteOutcome, routeAck, type UnicastPacket } from '../protocol/packet.js';
-import type { SecureRandom } from '../protocol/random.js';
+import { drawUint53, type SecureRandom } from '../protocol/random.js';
 import { Router } from './router.js';
 import type { RoutingTable } from './routing-table.js';
 
@@ -88,9 +88,14 @@ export class RepairContext {
     return 1 + this.random.below(2 ** 32 - 1);
   }
 
+  /** Returns a random ID and its extension for a private message. */
+  newMessageId(): { readonly id: number; readonly idExtension: number } {
+    return { id: this.newId(), idExtension: drawUint53(this.random as SecureRandom) };
+  }
+
   /** Sends a RouteAck once, without retransmission. */
-  sendAck(ackId: number, outcome: number, to: Peer): void {
-    this.parts.context.outbox.send(routeAck(ackId, outcome), to);
+  sendAck(ackId: number, outcome: number, to: Peer, idExtension?: number): void {
+    this.parts.context.outbox.send(routeAck(ackId, outcome, idExtension), to);
   }
 
   emit(destination: string, step: RouteRepairStep, nextHop?: Peer): void {

@@ -6,7 +6,14 @@ import type { EntrySummary } from '../../../core/rumors/log-entry.js';
 import { DuplicateFilter } from '../../../core/unicast/duplicate-filter.js';
 import type { LogDisk } from './log-disk.js';
 import { readReceivedKeys } from './received-keys.js';
-import { MessageRecord, type MetadataRecord, RecordKind, readMetadata, readNextId } from './records.js';
+import {
+  MessageRecord,
+  type MetadataRecord,
+  RecordKind,
+  readMetadata,
+  readNextId,
+  type StoredEntry,
+} from './records.js';
 import { Segment } from './segment.js';
 import type { ChainedSegment } from './segment-chain.js';
 
@@ -52,8 +59,12 @@ export class LogState {
   }
 
   /** Advances the state past one record. Returns the record's position, or undefined for a route rumor. */
-  add({ kind, origin, id, requestKey }: EntrySummary, receivedFrom?: string): number | undefined {
-    if (kind === 'private' && requestKey !== undefined && receivedFrom) this.received.add(origin, requestKey);
+  add(
+    { kind, origin, id, requestKey }: EntrySummary,
+    entry?: Pick<StoredEntry, 'receivedFrom' | 'idExtension'>,
+  ): number | undefined {
+    if (kind === 'private' && requestKey !== undefined && entry?.receivedFrom)
+      this.received.add(origin, requestKey, entry.idExtension);
     // Private and simple messages have the ID 0.
     if (id > 0) this.setNextId(origin, id + 1);
     return kind === 'route' ? undefined : this.position++;
@@ -73,7 +84,7 @@ export class LogState {
     if (kind !== RecordKind.message) return undefined;
     // A message record embeds the metadata that must be saved atomically with it, such as the request ID of its send.
     this.record.open(body, this.setMetadata);
-    this.add(this.record, this.record.receivedFrom);
+    this.add(this.record, this.record);
     return this.record;
   }
 

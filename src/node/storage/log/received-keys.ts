@@ -12,8 +12,8 @@ import { type MetadataRecord, RECORD_FRAME_BYTES } from './records.js';
 /** Prefix of the metadata key, which continues with the origin. */
 const PREFIX = 'received/';
 const RADIX = 36;
-/** Maximum size of a key with its separator, in bytes. */
-const KEY_BYTES = 12;
+/** Maximum size of `KEY.EXTENSION,` in bytes. Earlier releases omit the extension, and stop parsing at the period. */
+const KEY_BYTES = 24;
 /** Maximum size of a record apart from its origin and its keys, in bytes. */
 const RECORD_BYTES = RECORD_FRAME_BYTES + PREFIX.length + 8;
 /** Fraction of the retention size that the records may take. Large snapshots would make a small log outgrow its limit. */
@@ -44,7 +44,7 @@ export function encodeReceivedKeys(
     key: PREFIX + origin,
     value: [...keys]
       .slice(-maxKeys)
-      .map((key) => key.toString(RADIX))
+      .map(([key, extension]) => `${key.toString(RADIX)}.${extension.toString(RADIX)}`)
       .join(),
   }));
 }
@@ -52,6 +52,9 @@ export function encodeReceivedKeys(
 /** Adds the keys in a record to a filter. Returns false if the record is of another kind. */
 export function readReceivedKeys({ key, value }: MetadataRecord, filter: DuplicateFilter): boolean {
   if (!key.startsWith(PREFIX)) return false;
-  for (const text of value?.split(',') ?? []) filter.add(key.slice(PREFIX.length), Number.parseInt(text, RADIX));
+  for (const text of value?.split(',') ?? []) {
+    const [duplicateKey, extension] = text.split('.').map((digits) => Number.parseInt(digits, RADIX));
+    filter.add(key.slice(PREFIX.length), duplicateKey as number, extension);
+  }
   return true;
 }
