@@ -238,6 +238,7 @@ describe('Network and Node', () => {
     expect(warn).not.toHaveBeenCalled();
     await sender.send('parked', { destination: 'n2' });
     await network.advance(30_000);
+    await network.node('n3').shutdown(); // Only the last node's stop succeeds without the message.
     await sender.shutdown();
     expect(warn.mock.calls).toEqual([[expect.stringContaining('peerster: node "n1" stopped with 1 message that')]]);
   });

@@ -4,6 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { RouteRepairStep } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { searchPauseAfter } from '../../src/core/unicast/parked-messages.js';
+import { checkDrainReport } from '../../src/node/control/drain-report.js';
 import { DROP, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 
@@ -223,22 +224,54 @@ describe('a stop with a parked message', { tags: ['slow'] }, () => {
   test.each([
     { hasReturned: true, remainingMessages: 0 },
     { hasReturned: false, remainingMessages: 1 },
-  ])('takes at most 1 s, succeeds and leaves $remainingMessages messages', ({ hasReturned, remainingMessages }) => {
-    // One of the delays falls into the last round of a discovery, whose flood has already passed.
-    for (const delayMs of [1_300, 4_000]) {
-      const { network, sender, send, received, isolate, steps } = startStar();
-      const heal = isolate(2);
-      send('last');
-      network.run(200_000);
-      steps.length = 0;
-      network.runUntil(() => steps.includes('no-route'), 60_000);
-      network.run(delayMs);
-      if (hasReturned) heal();
-      network.run(1_100); // The relay hears from the destination again.
-      sender.command((node) => node.drain());
-      network.runUntil(() => sender.node.drainReport !== undefined, 1_000);
-      expect(sender.node.drainReport).toMatchObject({ remainingMessages, isFailure: false, isExpected: false });
-      expect(received()).toEqual(hasReturned ? ['last'] : []);
-    }
+  ])(
+    'takes at most 1 s, and fails if it leaves the message ($remainingMessages)',
+    ({ hasReturned, remainingMessages }) => {
+      // One of the delays falls into the last round of a discovery, whose flood has already passed.
+      for (const delayMs of [1_300, 4_000]) {
+        const { network, sender, send, received, isolate, steps } = startStar();
+        const heal = isolate(2);
+        send('last');
+        network.run(200_000);
+        steps.length = 0;
+        network.runUntil(() => steps.includes('no-route'), 60_000);
+        network.run(delayMs);
+        if (hasReturned) heal();
+        network.run(1_100); // The relay hears from the destination again.
+        sender.command((node) => node.drain());
+        network.runUntil(() => sender.node.drainReport !== undefined, 1_000);
+        expect(sender.node.drainReport).toMatchObject({
+          remainingMessages,
+          isFailure: !hasReturned,
+          isExpected: false,
+        });
+        expect(received()).toEqual(hasReturned ? ['last'] : []);
+      }
+    },
+  );
+
+  test('names the destinations that remain, and not those that a client has given up', () => {
+    const { network, sender, send, isolate } = startStar(5);
+    isolate(2, 3, 4);
+    for (const to of [2, 3]) send('parked', to);
+    network.run(PARKING_MS);
+    sender.command(({ services }) => services.giveUpPrivate('n3'));
+    send('held', 4);
+    sender.command((node) => node.drain());
+    network.runUntil(() => sender.node.drainReport !== undefined, 60_000);
+    expect(() => checkDrainReport(sender.node.drainReport)).toThrow(/to "n2", "n4" were not .*--data.*give-up/);
+  });
+
+  test.each(['a client has given the message up', 'the node is the last node'])('succeeds if %s', (reason) => {
+    const { network, nodes, sender, send, isolate } = startStar();
+    isolate(2);
+    send('parked');
+    network.run(PARKING_MS);
+    if (reason.includes('client')) sender.command(({ services }) => services.giveUpPrivate('n2'));
+    else nodes[1]?.command((node) => node.drain());
+    network.run(10_000);
+    sender.command((node) => node.drain());
+    network.runUntil(() => sender.node.drainReport !== undefined, 10_000);
+    expect(sender.node.drainReport?.isFailure).toBe(false);
   });
 });

@@ -190,7 +190,7 @@ func TestNotesGoToTestLog(t *testing.T) {
 	}
 }
 
-func TestShutdownWarnsAboutParkedMessages(t *testing.T) {
+func TestLastShutdownWarnsAboutParkedMessages(t *testing.T) {
 	t.Parallel()
 	ctx, failed := t.Context(), &failedTest{TB: t}
 	network := peerstertest.StartNetwork(failed, peerster.WithTopology("line", 2))
@@ -198,8 +198,7 @@ func TestShutdownWarnsAboutParkedMessages(t *testing.T) {
 	sender := network.Node("n1")
 	_, err := sender.Send(ctx, "delivered", peerster.WithDestination("n2"), peerster.WithMinReplicas(2))
 	check(t, err)
-	_, err = network.Partition(ctx, []string{"n1"}, []string{"n2"})
-	check(t, err)
+	check(t, network.Node("n2").Shutdown(ctx))
 	_, err = sender.Send(ctx, "parked", peerster.WithDestination("n2"))
 	check(t, err)
 	_, err = network.Advance(ctx, 30*time.Second)

@@ -265,7 +265,7 @@ def test_shutdown_of_an_isolated_node_succeeds_after_min_replicas(peerster_netwo
 @pytest.mark.parametrize(
     "engine", ["emulated", *(pytest.param(e, marks=pytest.mark.extended) for e in ("local", "processes"))]
 )
-def test_shutdown_warns_about_parked_messages(peerster_network: StartNetwork, engine: Any) -> None:
+def test_last_shutdown_warns_about_parked_messages(peerster_network: StartNetwork, engine: Any) -> None:
     network = peerster_network("line", nodes=3, engine=engine)
     network["n1"].send("delivered", destination="n3", min_replicas=2)
     with warnings.catch_warnings():
@@ -276,6 +276,7 @@ def test_shutdown_warns_about_parked_messages(peerster_network: StartNetwork, en
         if engine == "emulated":
             network.advance(30)
         next(event for event in events if event.reason == "parked")
+    network["n2"].shutdown()
     with pytest.warns(UserWarning, match='node "n1" stopped with 1 message') as caught:
         network["n1"].shutdown()
     assert [each.filename for each in caught] == [__file__]

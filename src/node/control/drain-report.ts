@@ -23,7 +23,17 @@ export function mayHaveLostMessages(report: DrainReport): boolean {
 /** Describes the messages that a graceful stop has not handed over. */
 export function describeRemainingMessages(report: DrainReport): string {
   const count = report.remainingMessages;
-  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed; ${describeOutcome(report)}`;
+  return `stopped with ${count} ${count === 1 ? 'message' : 'messages'} that no remaining neighbor has confirmed; ${describeOutcome(report)}${describeDestinations(report)}`;
+}
+
+/** Keeps the error within the size limit of gRPC's metadata. */
+const MAX_LISTED_DESTINATIONS = 10;
+
+function describeDestinations({ destinations }: DrainReport): string {
+  if (destinations === undefined) return '';
+  const names = destinations.slice(0, MAX_LISTED_DESTINATIONS).map((name) => `"${name}"`);
+  const rest = destinations.length > names.length ? ` and ${destinations.length - names.length} more` : '';
+  return `; private messages to ${names.join(', ')}${rest} were not acknowledged; use a data directory (--data) to keep such messages, or run "peerster give-up NODE" before the stop to drop them`;
 }
 
 function describeOutcome({ remainingMessages, messagesOnDisk }: DrainReport): string {

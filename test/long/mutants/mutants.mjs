@@ -103,8 +103,8 @@ export const MUTANTS = [
   {
     name: 'duplicate-private-message-is-delivered',
     file: 'src/core/unicast/duplicate-filter.ts',
-    find: 'if (this.seenByOrigin.get(origin)?.has(key)) return true;',
-    replace: '',
+    find: 'const seen = this.seenByOrigin.get(origin) ?? new Map<number, number>();',
+    replace: 'const seen = new Map<number, number>();',
     testFile: 'test/core/unicast/private.test.ts',
   },
   {
@@ -206,7 +206,7 @@ export const MUTANTS = [
   {
     name: 'delivery-stop-omits-private-messages',
     file: 'src/core/broadcast/drain.ts',
-    find: 'remainingMessages: rumors + this.countPrivate() + parked,',
+    find: 'remainingMessages: rumors + privateCount,',
     replace: 'remainingMessages: rumors,',
     testFile: 'test/simulation/swarm.test.ts',
   },
@@ -220,7 +220,7 @@ export const MUTANTS = [
   {
     name: 'handover-stop-succeeds-without-private-messages',
     file: 'src/core/broadcast/drain.ts',
-    find: 'this.countUnsaved(this.countUnconfirmed) + this.countPrivate() - stored.held;',
+    find: 'this.countUnsaved(this.countUnconfirmed) + privateCount - storedCount;',
     replace: 'this.countUnsaved(this.countUnconfirmed);',
     testFile: 'test/simulation/swarm.test.ts',
   },

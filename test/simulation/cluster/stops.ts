@@ -4,7 +4,8 @@
 //
 // - `delivery`: whatever the faults, the stop reports every message that only this node has, and saves what it says.
 // - `handover`: whatever the faults, the stop fails if it abandons a message of its clients while a peer is staying.
-// - `needless stop failure`: the stop fails only for a message of its clients, and only after a timeout.
+// - `needless stop failure`: the stop fails only for a message of its clients, and only after a timeout unless the message
+//   is parked.
 //
 // The duration depends on which packets arrive, so it is checked only next to an undisturbed neighbor, and on the last node.
 
@@ -178,11 +179,11 @@ export class StopChecker {
     const { node, startedAt } = stop;
     const { origin, settings } = network.node(node);
     const own = copies.filter(({ message }) => message.epoch === epochOf(origin));
-    // A message that was parked before the stop causes only a warning, and a message on the disk is not lost.
+    // A message on the disk is not lost.
+    const storedCount = this.privateMessages.countStored(node);
     const { held, parked, givenUp } = this.privateMessages.count(node);
     const isLost =
-      privateCount > parked + this.privateMessages.countStored(node) ||
-      selectUnsaved(own, this.countSaved(node)).some((each) => this.isUnseen(each));
+      privateCount > storedCount || selectUnsaved(own, this.countSaved(node)).some((each) => this.isUnseen(each));
     const isDefaultMode = !this.features.has('course mode');
     // A peer that has never begun a stop cannot have announced one.
     if (isDefaultMode && isLost && this.listPeers(node).some((peer) => !this.latest.has(peer))) {
@@ -193,9 +194,15 @@ export class StopChecker {
     if (!outcome.isFailure) return;
     report.count('a stop fails only if its rule allows it');
     const isLate = network.now >= startedAt + Math.min(MIN_STALL_MS, settings.drainTimeout);
+    // The stop waits only briefly for a destination that was already absent.
+    const hasLostParked = parked > 0 && held + parked > storedCount;
     if (
       !isDefaultMode ||
-      !(givenUp > stop.givenUpCount || (isLate && selectUnsaved(own, stop.savedCount).length + held > 0))
+      !(
+        givenUp > stop.givenUpCount ||
+        hasLostParked ||
+        (isLate && selectUnsaved(own, stop.savedCount).length + held > 0)
+      )
     )
       report.fail('needless stop failure', `the stop of n${node} failed after ${formatTime(network.now - startedAt)}`);
   }
