@@ -54,7 +54,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       origins,
       peers,
       stoppedPeers: state.stoppedPeers ?? [],
-      stoppedNames: state.stoppedNames ?? [],
+      peerNames: state.peerNames ?? new Map(),
       nextOwnId,
       mayHaveLostData: isDoubtful,
       lostOwnIds,

@@ -1,4 +1,4 @@
-// Tests what a data directory preserves of private messages once retention has deleted them.
+// Tests what a data directory preserves of private messages across restarts, even once retention has deleted them.
 
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
@@ -97,6 +97,68 @@ test.each([
   network.startNode(0, 'lost');
   network.run(1_000);
   expect(events).toHaveLength(expected.warnings);
+});
+
+/** Starts a star around node 0, which sends a message to each leaf while all leaves are down. No node publishes. */
+function startHubOfAbsentLeaves(leafCount: number) {
+  const leaves = Array.from({ length: leafCount }, (_, index) => index + 1);
+  const counts = { sent: 0, delivered: 0 };
+  const network = new Simulator({
+    links: linksBetween(
+      leafCount + 1,
+      leaves.flatMap((leaf) => [0, leaf]),
+    ),
+    seed: 1,
+    settings: settings({}),
+    disks: { ...DISKS, retentionSize: 2 ** 30 },
+    linkRule: (from) => ((counts.sent += Number(from === 0)), PASS),
+    observer: {
+      wants: (kind) => kind === 'private',
+      onEvent: (_at, _node, { kind }) => void (counts.delivered += Number(kind === 'private')),
+    },
+  });
+  const names = leaves.map((leaf) => network.node(leaf).name);
+  for (const name of names) network.act(0, ({ services }) => services.findRoute(name, () => {}));
+  network.run(30_000);
+  for (const leaf of leaves) network.stopNode(leaf);
+  for (const name of names) network.act(0, ({ services }) => services.sendPrivate('pending', name));
+  network.run(100);
+  const restart = (): void => {
+    network.stopNode(0);
+    network.startNode(0, 'lost');
+  };
+  return { network, names, counts, restart };
+}
+
+test.each([0, 60_000])(
+  '%d ms after its restart, a sender accepts messages to a destination that it waits for',
+  (ms) => {
+    const { network, names, counts, restart } = startHubOfAbsentLeaves(1);
+    const [name = ''] = names;
+    restart();
+    network.run(ms);
+    expect(network.act(0, ({ services }) => services.findRoute(name, () => {}))).toBeUndefined();
+    network.act(0, ({ services }) => services.sendPrivate('later', name));
+    expect(() => network.act(0, ({ services }) => services.sendPrivate('x', 'unknown'))).toThrow('no route');
+    network.run(20_000);
+    network.startNode(1, 'lost');
+    network.run(60_000);
+    expect(counts.delivered).toBe(2);
+  },
+);
+
+test('restarts do not multiply the searches of a hub for its absent neighbors', { tags: ['slow'] }, () => {
+  const { network, counts, restart } = startHubOfAbsentLeaves(30);
+  const [before = 0, ...after] = [0, 1, 2].map(() => {
+    counts.sent = 0;
+    network.run(20_000);
+    restart();
+    return counts.sent;
+  });
+  expect(Math.max(...after)).toBeLessThan(1.5 * before);
+  network.startNode(7, 'lost');
+  network.run(60_000);
+  expect(counts.delivered).toBe(1);
 });
 
 test('the duplicate key, which nodes store, does not change', () => {

@@ -153,7 +153,7 @@ export class NodeRuntime implements Context, NodeComponents, GuardedOutbox {
     if (options.segments !== undefined) this.rumors.log.keepIn(options.segments);
     if (storage === undefined) return;
     this.gate = new DurabilityGate(mode.origin, options.outbox, storage.log);
-    this.peers.restore(storage.restored.peers, storage.restored.stoppedPeers ?? [], storage.restored.stoppedNames);
+    this.peers.restore(storage.restored.peers, storage.restored.stoppedPeers ?? [], storage.restored.peerNames);
     this.rumors.restore(storage.restored, storage.log, this.gate);
     this.vector.setStateBit(Capability.gaps, storage.restored.gaps.length > 0);
   }

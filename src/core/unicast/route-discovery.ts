@@ -174,7 +174,7 @@ export class RouteDiscoveries {
     const { peers } = this.node.parts;
     const holder = this.holder();
     const sought = [...peers.all].filter((peer) => {
-      const name = peers.find(peer)?.name ?? destination;
+      const name = peers.lastNameOf(peer) ?? destination;
       return name !== destination && (this.discoveries.has(name) || holder.seemsAbsent(peer, name));
     });
     return sought.length > MAX_SOUGHT_RELAYS ? new Set(sought) : undefined;

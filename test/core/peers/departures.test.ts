@@ -60,7 +60,7 @@ describe('a peer that has finished its stop', () => {
   });
 
   test('is set aside after a restart of this node, and forgotten ten minutes later', () => {
-    const storage = new FakeDurableLog({ peers: [b], stoppedPeers: [a], stoppedNames: ['Ann'] });
+    const storage = new FakeDurableLog({ peers: [b], stoppedPeers: [a], peerNames: new Map([[a, 'Ann']]) });
     const node = new NodeHarness({ storage, arePeersUnknown: true }).publish('hello');
     expect(node.node.listPeers()).toMatchObject([{ peer: b }, { peer: a, name: 'Ann' }]);
     storage.sync();
