@@ -68,6 +68,8 @@ export interface TracedMessage {
   readonly text: string;
   /** The idempotency key of the SendMessage call, or an empty string. */
   readonly requestId: string;
+  /** Time of the SendMessage call in milliseconds. Undefined if the record began with a packet, which may be a late copy. */
+  readonly calledAt?: number;
   /** The ID in the packet, or 0 if no hop has carried an ID. */
   id: number;
   hops: readonly Hop[];
@@ -141,7 +143,7 @@ export class UnicastTracer implements NetworkObserver {
   expectMessage(origin: string, destination: string, text: string, requestId: string): () => void {
     const isRetry = (each: TracedMessage) => each.requestId === requestId && each.origin === origin;
     if (requestId !== '' && this.messages.some(isRetry)) return () => {};
-    const message = this.addMessage({ origin, destination, text, requestId, id: 0 });
+    const message = this.addMessage({ origin, destination, text, requestId, id: 0, calledAt: this.engine.time.now });
     return () => {
       const index = this.messages.indexOf(message);
       if (index >= 0 && message.hops.length === 0) this.messages.splice(index, 1);

@@ -186,6 +186,25 @@ describe('private messages', () => {
     expect(traffic.describePending()).toBeUndefined();
   });
 
+  test.each([
+    { message: 'the first packet of an old message', destination: 'n2', calledAt: undefined, isSettled: false },
+    { message: 'a new message to another node', destination: 'n3', calledAt: 3_001, isSettled: false },
+    { message: 'a new message to that node', destination: 'n2', calledAt: 3_001, isSettled: true },
+  ])('whether $message ends the wait for a destination is $isSettled', ({ destination, calledAt, isSettled }) => {
+    const time = { now: 0, isVirtual: true };
+    const tracer = { messages: [] as object[], senders: new Set([0]), lastMessageAt: 0 };
+    const engine = { time, names: ['n1', 'n2', 'n3'], state: () => 'up', find: () => 1 };
+    const traffic = new PrivateTraffic({ engine, tracer } as unknown as HostedNetwork, () => ({
+      nextHops: [],
+      destinations: ['n2'],
+    }));
+    traffic['distancesFrom'] = () => Int32Array.of(0, 1, 1);
+    expect(traffic.describePending()).toBeDefined();
+    tracer.lastMessageAt = time.now = 3_001;
+    tracer.messages.push({ origin: 'n1', destination, calledAt, hops: [{}], copies: [] });
+    expect(traffic.describePending() === undefined).toBe(isSettled);
+  });
+
   test('a best-effort message does not delay the wait', async () => {
     const { node, converge } = await startLine();
     await node('n1').sendMessage({ text: 'ping', destination: 'n3', bestEffort: true });

@@ -48,7 +48,6 @@ export class PrivateTraffic {
     const { engine, tracer } = this.hosted;
     const message = tracer.messages.findLast(({ copies }) => copies.some((hop) => isInTransit(hop, engine.time)));
     if (message !== undefined) return `a private message from ${message.origin} to ${message.destination} is in flight`;
-    if (tracer.lastMessageAt > this.waitingSince + STEADY_TRAFFIC_MS) return undefined;
     for (const node of this.candidates) {
       const awaited = this.findAwaitedNode(node);
       if (awaited === undefined) continue;
@@ -60,18 +59,33 @@ export class PrivateTraffic {
 
   /** Returns a node that owes `node` a confirmation and is able to deliver it. */
   private findAwaitedNode(node: number): number | undefined {
-    const { engine } = this.hosted;
+    const { engine, tracer } = this.hosted;
     const { nextHops = [], destinations = [] } = this.unconfirmedAt(node) ?? {};
     const isUp = (other: number): boolean => engine.state(other) === 'up';
     const isLinked = (other: number): boolean => isFullyConnected(engine) || engine.areLinked(node, other);
-    const neighbor = nextHops
+    const neighbor = (tracer.lastMessageAt > this.waitingSince + STEADY_TRAFFIC_MS ? [] : nextHops)
       .flatMap((peer) => engine.nodeOf(peer) ?? [])
       .find((other) => isUp(other) && isLinked(other) && this.worksBothWays(node, other));
     const recipients = destinations.flatMap((name) => engine.find(name) ?? []).filter(isUp);
     // No destination has been absent for longer than the network has run.
     const isOverdue = engine.time.now > this.waitingSince + searchPauseAfter(engine.time.now) + SEARCH_MS;
     if (neighbor !== undefined || recipients.length === 0 || isOverdue) return neighbor;
-    return recipients.find((other) => this.distancesFrom(node)[other] !== -1);
+    return recipients.find((other) => this.distancesFrom(node)[other] !== -1 && !this.hasSteadyTraffic(node, other));
+  }
+
+  /**
+   * Returns whether a node has sent a new message to a destination late in the wait. Earlier messages to that destination
+   * are then no longer parked. Traffic between other nodes, and the first packet of an old message, show no such thing.
+   */
+  private hasSteadyTraffic(from: number, to: number): boolean {
+    const { engine, tracer } = this.hosted;
+    return tracer.messages.some(
+      ({ origin, destination, calledAt = 0, hops }) =>
+        calledAt > this.waitingSince + STEADY_TRAFFIC_MS &&
+        hops.length > 0 &&
+        origin === engine.names[from] &&
+        destination === engine.names[to],
+    );
   }
 
   /** Returns the number of hops from a node to each other node, or -1 if no path works in both directions. */
