@@ -1,6 +1,7 @@
 // Tests `peerster log`.
 
 import { execFileSync } from 'node:child_process';
+import { hash, randomBytes } from 'node:crypto';
 import fs, {
   closeSync,
   cpSync,
@@ -14,12 +15,15 @@ import fs, {
 } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, join } from 'node:path';
+import { Readable } from 'node:stream';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { logCommand } from '../../../src/cli/node/log.js';
 import { fingerprint } from '../../../src/core/hashing/fingerprint.js';
+import * as blockCopier from '../../../src/node/storage/blobs/copy-blocks.js';
 import { openDataDirectory } from '../../../src/node/storage/blobs/volume.js';
 import { openLogDirectory } from '../../../src/node/storage/log/directory-disk.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
+import { close, startUdpNode } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
 import { message, openLog, range } from '../../node/storage/log/test-log.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -135,6 +139,104 @@ describe('peerster log', () => {
         'log/00000001.segment: OK\nlog/00000001.index: OK\ntls/ca.pem: OK\ntls/ca-key.pem: OK\nFORMAT_VERSION: OK\n',
       );
       expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new or empty directory/);
+    });
+
+    describe('shared files', { tags: ['slow'] }, () => {
+      const [kept, replaced, deleted, later] = [1_500_000, 20_000, 700_000, 9_000].map((size) => randomBytes(size)) as [
+        Buffer,
+        Buffer,
+        Buffer,
+        Buffer,
+      ];
+
+      async function startNode(path: string) {
+        const node = await startUdpNode('Ann', { course: true, directories: { data: path } });
+        const { client } = await startTestServer(node);
+        return {
+          client,
+          stop: () => close(node),
+          share: (name: string, bytes: Uint8Array) => node.files.shareBytes(name, Readable.from([bytes])),
+          async readAll() {
+            const contents: Record<string, string> = {};
+            for (const { name, metahash } of (await client.listFiles({})).files) {
+              const pieces = await Array.fromAsync(client.readFile({ metahash }), (piece) => piece.data);
+              contents[name] = hash('sha256', Buffer.concat(pieces));
+            }
+            return contents;
+          },
+        };
+      }
+      const hashesOf = (files: Record<string, Buffer>) =>
+        Object.fromEntries(Object.entries(files).map(([name, bytes]) => [name, hash('sha256', bytes)]));
+
+      test.each(['a restore', 'a plain copy'])('%s of a backup has the files of the running node', async (method) => {
+        const node = await startNode(data);
+        await node.share('kept', kept);
+        expect((await run('backup', data, backup)).out).toContain('The backup has 1 shared file.');
+        const target = `${data}-new`;
+        if (method === 'a restore') await run('restore', backup, target);
+        else cpSync(backup, target, { recursive: true });
+        expect(await (await startNode(target)).readAll()).toEqual(hashesOf({ kept }));
+        expect((await run('restore', target, `${data}-other`)).status).toMatch(/is not a complete backup/);
+      });
+
+      test('log restore brings back deleted and replaced files, and keeps later files', async () => {
+        const node = await startNode(data);
+        const { metahash } = await node.share('deleted', deleted);
+        await node.share('replaced', replaced);
+        await run('backup', data, backup);
+        await node.client.deleteFile({ metahash });
+        await node.share('replaced', kept);
+        await node.share('later', later);
+        await node.stop();
+        expect((await run('restore', backup, data, '--replace')).status).toBe(0);
+        expect(await (await startNode(data)).readAll()).toEqual(hashesOf({ deleted, replaced, later }));
+      });
+
+      test('log restore keeps the files if the backup has none, like a backup of release 1.2', async () => {
+        await run('backup', data, backup);
+        const node = await startNode(data);
+        await node.share('later', later);
+        await node.stop();
+        expect((await run('restore', backup, data, '--replace')).status).toBe(0);
+        expect(await (await startNode(data)).readAll()).toEqual(hashesOf({ later }));
+      });
+
+      test('log backup copies whole files if the node replaces a file and compacts its blocks meanwhile', async () => {
+        const node = await startNode(data);
+        const { metahash } = await node.share('deleted', deleted);
+        await node.share('replaced', replaced);
+        await node.share('kept', kept);
+        const { copyBlocks } = blockCopier;
+        const spy = vi.spyOn(blockCopier, 'copyBlocks').mockImplementationOnce(async (...args) => {
+          await node.share('replaced', later);
+          await node.client.deleteFile({ metahash });
+          return copyBlocks(...args);
+        });
+        onTestFinished(() => spy.mockRestore());
+        expect(await run('backup', data, backup)).toMatchObject({ status: 0, err: '' });
+        expect(spy).toHaveBeenCalledTimes(2);
+        expect(await (await startNode(backup)).readAll()).toEqual(hashesOf({ kept, replaced: later }));
+      });
+
+      test('log backup names a file with a damaged chunk, and log restore rejects modified chunks', async () => {
+        const node = await startNode(data);
+        await node.share('replaced', replaced);
+        await node.stop();
+        writeFileSync(join(data, 'chunks'), 'damage', { flag: 'r+' });
+        expect((await run('backup', data, backup)).err).toMatch(/^"replaced" is incomplete/);
+        writeFileSync(join(backup, 'chunks'), 'damage', { flag: 'r+' });
+        expect((await run('restore', backup, `${data}-new`)).status).toMatch(/chunks is missing or does not match/);
+      });
+
+      test('log backup and log restore by root give the shared files to the owner of the target', async () => {
+        await (await startNode(data)).share('later', later);
+        const [copy, target] = [mkdtempSync(`${data}-`), mkdtempSync(`${data}-`)];
+        const listForeign = runAsRoot(target, { [copy]: USER, [target]: USER });
+        await run('backup', data, copy);
+        expect(fs.lstatSync(join(copy, 'chunks.index')).uid).toBe(USER);
+        expect([(await run('restore', copy, target)).status, listForeign()]).toEqual([0, []]);
+      });
     });
 
     const USER = 10_001;

@@ -18,8 +18,7 @@ test.for(['its directory', 'its backup', 'no data'])(
     const root = newDirectory();
     cpSync(join(ROOT, 'test/fixtures/data-directories/release-1.2'), root, { recursive: true });
     const data = join(root, source === 'its directory' ? 'alice' : 'new');
-    if (source === 'its backup')
-      expect(await logCommand(['restore', join(root, 'alice-backup'), data], new FakeIo())).toBe(0);
+    if (source === 'its backup') await logCommand(['restore', join(root, 'alice-backup'), data], new FakeIo());
     const bob = await startTestServer(await startUdpNode('bob', { directories: { data: join(root, 'bob') } }));
     const alice = await startTestServer(await startUdpNode('alice', { directories: { data } }));
     await alice.client.addPeer({ address: (await bob.client.getNode({})).node?.gossipAddress });

@@ -112,7 +112,7 @@ describe('replacing the log', () => {
     intercept('writeFileSync', () => {
       if (++writes === 2) throw Object.assign(new Error('no room'), { code: 'ENOSPC' });
     });
-    expect(() => restoreBackup(backup, directory, true)).toThrow('no room; free up disk space');
+    await expect(restoreBackup(backup, directory, true, -1)).rejects.toThrow('no room; free up disk space');
     expect(readdirSync(directory)).not.toContain('log.new');
     expect(openLog(openLogDirectory(directory)).read.texts).toEqual(textsOf([1, 2]));
   });
@@ -121,7 +121,7 @@ describe('replacing the log', () => {
     const backup = await writeOlderBackup();
     const calls: string[] = [];
     for (const name of ['fsyncSync', 'renameSync', 'rmSync'] as const) intercept(name, () => calls.push(name));
-    restoreBackup(backup, directory, true);
+    await restoreBackup(backup, directory, true, -1);
     expect(calls.slice(-5)).toEqual(['fsyncSync', 'renameSync', 'renameSync', 'fsyncSync', 'rmSync']);
     expect(openLog(openLogDirectory(directory)).read.texts).toEqual(textsOf([1]));
   });
