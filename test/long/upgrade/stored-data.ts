@@ -4,7 +4,8 @@
 // version vector, resume tokens and responses to retries. A node is upgraded while its peers are stopped, because they
 // would otherwise supply what it fails to read.
 //
-// The data includes a directory in each mode, a log that retention has shortened and a repaired log.
+// The data includes a directory in each mode, a log that retention has shortened and a repaired log. The last scenario
+// checks the stored IDs of private messages, which pass through a relay that may remove the fields of a later release.
 
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
@@ -43,6 +44,7 @@ export const STORED_DATA_SCENARIOS: Readonly<Record<string, Scenario>> = {
   'a log that retention has shortened': checkRetention,
   'a repaired log': checkRepairedLog,
   'a backup': checkBackup,
+  'private messages through a relay': checkRelay,
 };
 
 /** Runs a scenario in a new directory, which is kept if the scenario fails. */
@@ -139,6 +141,8 @@ async function checkBackup(setup: Setup): Promise<void> {
   const alice = new StoringNode(setup, 'alice', []);
   await alice.start(setup.other);
   await alice.publish();
+  await alice.share('notes.bin', randomBytes(100_000));
+  const { contents } = await alice.readState();
   const exported = alice.export(setup.other);
   run(setup, setup.other, 'log', 'backup', 'alice', 'monday');
   await alice.stop('SIGTERM');
@@ -147,6 +151,55 @@ async function checkBackup(setup: Setup): Promise<void> {
   assert.deepEqual(alice.export(setup.current), exported);
   await alice.start(setup.current);
   assert.equal((await listAllMessages(alice.api)).length, exported.length);
+  assert.deepEqual((await alice.readState()).contents, contents);
+}
+
+/** Upgrades and downgrades the line alice, relay, bob. The relay changes last, so it runs the other program between both. */
+async function checkRelay(setup: Setup): Promise<void> {
+  const relay = new StoringNode(setup, 'relay', []);
+  await relay.start(setup.other);
+  const [alice, bob] = ['alice', 'bob'].map((name) => new StoringNode(setup, name, [`--peers=${relay.address}`])) as [
+    StoringNode,
+    StoringNode,
+  ];
+  for (const node of [alice, bob]) await node.start(setup.other);
+  const sent: string[] = [];
+  const send = (text: string, minReplicas: number, requestId = '') =>
+    alice.api.sendMessage({ text, destination: 'bob', requestId, minReplicas, timeout: { seconds: 60n } });
+  const sendNew = async (minReplicas: number): Promise<void> => {
+    for (let count = 0; count < 10; count++) {
+      const text = `message ${sent.length}`;
+      await send(text, minReplicas, count % 2 === 0 ? '' : text);
+      sent.push(text);
+    }
+  };
+  let programOfAlice = setup.other;
+  await sendNew(2);
+  for (const program of [setup.current, setup.other])
+    for (const node of [alice, bob, relay]) {
+      const retried = sent.at(-1) as string;
+      // These messages are pending while a program changes.
+      await (node === alice ? bob : node).stop('SIGKILL');
+      await sendNew(1);
+      if (node === alice) {
+        await alice.stop('SIGKILL');
+        await bob.start(program === setup.current ? setup.other : setup.current);
+        programOfAlice = program;
+      }
+      await node.start(program);
+      await sendNew(2);
+      // Without her data, alice sends a retry as a new copy, which only bob's stored ID reveals as a duplicate.
+      await alice.stop('SIGKILL');
+      rmSync(join(setup.directory, 'alice'), { recursive: true });
+      await alice.start(programOfAlice);
+      await send(retried, 2, retried);
+      await sendNew(2);
+      const received = (await listAllMessages(bob.api)).map(({ text, receivedFrom }) => `${text} via ${receivedFrom}`);
+      assert.deepEqual(
+        received,
+        sent.map((text) => `${text} via ${relay.address}`),
+      );
+    }
 }
 
 /** Returns the output of a command. Throws if the command fails. */
