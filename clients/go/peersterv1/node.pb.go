@@ -7369,8 +7369,8 @@ func (x *ShutdownRequest) GetBrief() bool {
 // Response message for NodeService.Shutdown.
 type ShutdownResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A warning if the node has stopped with messages that may be lost, for example private messages to an unreachable
-	// destination that are not on its disk. Clients should show these notes to the user.
+	// A warning if the node has stopped with messages that may be lost, for example as the last node of a network.
+	// Clients should show these notes to the user.
 	Notes         []string `protobuf:"bytes,1,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -258,14 +258,15 @@ def test_shutdown_of_an_isolated_node_succeeds_after_min_replicas(peerster_netwo
     network = peerster_network("ring", nodes=3, seed=1)
     network["n1"].send("hello", min_replicas=2)
     network.partition(["n1"], ["n2", "n3"])
-    with pytest.warns(UserWarning, match="lost unless another node has them"):
+    with pytest.warns(UserWarning, match="lost unless another node has them") as caught:
         network["n1"].shutdown()
+    assert [each.filename for each in caught] == [__file__]
 
 
 @pytest.mark.parametrize(
     "engine", ["emulated", *(pytest.param(e, marks=pytest.mark.extended) for e in ("local", "processes"))]
 )
-def test_last_shutdown_warns_about_parked_messages(peerster_network: StartNetwork, engine: Any) -> None:
+def test_shutdown_fails_if_it_loses_a_parked_message(peerster_network: StartNetwork, engine: Any) -> None:
     network = peerster_network("line", nodes=3, engine=engine)
     network["n1"].send("delivered", destination="n3", min_replicas=2)
     with warnings.catch_warnings():
@@ -276,7 +277,5 @@ def test_last_shutdown_warns_about_parked_messages(peerster_network: StartNetwor
         if engine == "emulated":
             network.advance(30)
         next(event for event in events if event.reason == "parked")
-    network["n2"].shutdown()
-    with pytest.warns(UserWarning, match='node "n1" stopped with 1 message') as caught:
+    with pytest.raises(PeersterError, match=r'HANDOVER_FAILED.*private messages to "n3".*give-up'):
         network["n1"].shutdown()
-    assert [each.filename for each in caught] == [__file__]

@@ -720,7 +720,7 @@ export class Node implements AsyncDisposable {
   /**
    * Stops the node gracefully, like SIGTERM, and waits until it has handed over its messages. For a node from
    * `startNode`, it also waits for the process to exit.
-   * If the stop succeeds although messages may be lost, such as private messages that are not on disk, it warns on the console.
+   * If the stop succeeds although messages may be lost, it warns on the console.
    *
    * @throws {PeersterError} `HANDOVER_FAILED` if a message that was sent through this node is not on its disk, and no
    *   other node has ever confirmed it, unless this node is the last to stop. The acknowledgment may only be late, even

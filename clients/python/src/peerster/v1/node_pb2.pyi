@@ -4082,8 +4082,8 @@ class ShutdownResponse(_message.Message):
     NOTES_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """A warning if the node has stopped with messages that may be lost, for example private messages to an unreachable
-        destination that are not on its disk. Clients should show these notes to the user.
+        """A warning if the node has stopped with messages that may be lost, for example as the last node of a network.
+        Clients should show these notes to the user.
         """
 
     def __init__(

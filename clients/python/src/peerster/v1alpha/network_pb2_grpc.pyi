@@ -290,11 +290,11 @@ class NetworkServiceStub:
     - Nodes that are up have saved their messages, so their watches deliver them without further network time.
     - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
       The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
-      partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
-      flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
-      destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
-      limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
-      network's first hour.
+      partitioned. If a node keeps sending new private messages to a destination for 3 s, the call only waits for a
+      moment with none of those in flight. A message that its sender has kept during an outage counts, for long enough
+      that the sender can find its destination. If the links seem to work but the destination does not acknowledge, for
+      example because of the hop limit, the call stops waiting 20 s after the longest pause between two searches, which
+      is after at most 50 s in a network's first hour.
     - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
       epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
     - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -610,11 +610,11 @@ class NetworkServiceAsyncStub(NetworkServiceStub):
     - Nodes that are up have saved their messages, so their watches deliver them without further network time.
     - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
       The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
-      partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
-      flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
-      destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
-      limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
-      network's first hour.
+      partitioned. If a node keeps sending new private messages to a destination for 3 s, the call only waits for a
+      moment with none of those in flight. A message that its sender has kept during an outage counts, for long enough
+      that the sender can find its destination. If the links seem to work but the destination does not acknowledge, for
+      example because of the hop limit, the call stops waiting 20 s after the longest pause between two searches, which
+      is after at most 50 s in a network's first hour.
     - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
       epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
     - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
@@ -1071,11 +1071,11 @@ class NetworkServiceServicer(metaclass=_abc_1.ABCMeta):
         - Nodes that are up have saved their messages, so their watches deliver them without further network time.
         - No private message is in flight, and no node can still retransmit one, so a restart does not repeat a message.
           The call does not wait for best-effort messages, or for messages from or to a node that is down, paused or
-          partitioned. If applications keep sending new private messages for 3 s, it only waits for a moment with none in
-          flight. A message that its sender has kept during an outage counts, for long enough that the sender can find its
-          destination. If the links seem to work but the destination does not acknowledge, for example because of the hop
-          limit, the call stops waiting 20 s after the longest pause between two searches, which is after at most 50 s in a
-          network's first hour.
+          partitioned. If a node keeps sending new private messages to a destination for 3 s, the call only waits for a
+          moment with none of those in flight. A message that its sender has kept during an outage counts, for long enough
+          that the sender can find its destination. If the links seem to work but the destination does not acknowledge, for
+          example because of the hop limit, the call stops waiting 20 s after the longest pause between two searches, which
+          is after at most 50 s in a network's first hour.
         - With membership, each node that is up lists as alive exactly the members that it can reach, with their current
           epochs and tags. Connected nodes agree on which members have left, and no node is shutting down.
         - In a self-organizing cluster, each node has `minNeighbors` neighbors, unless no reachable member can accept a link.
