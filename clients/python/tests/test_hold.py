@@ -1,13 +1,14 @@
 """Tests EventLoop.hold."""
 
 import asyncio
+import re
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from peerster import Application, EventLoop, Message, PeersterError, aio
-from peerster.testing import StartAioNetwork, StartNetwork
+from peerster.testing import StartAioNetwork, StartNetwork, describe_failure
 
 
 class Pair:
@@ -40,6 +41,20 @@ class Pair:
 def pair(create_network: StartNetwork) -> Iterator[Pair]:
     with (pair := Pair(create_network)).loop:
         yield pair
+
+
+def test_consecutive_held_messages_are_one_line_of_the_timeline(pair: Pair) -> None:
+    for _ in range(2):
+        with pair.hold("a", "b", "d", "e"):
+            pair.send(*"abcde", destination="n2", best_effort=True)
+        pair.run()
+    [*_, (_, report)] = describe_failure(pair.network)
+    held = "holds messages from n1, starting with:"
+    assert re.findall("the test ((?:holds|releases) .*)", report) == 2 * [
+        f"{held} a",
+        f"{held} d",
+        "releases 4 messages from n1",
+    ]
 
 
 def test_only_messages_with_a_guaranteed_order_wait_behind_a_held_message(pair: Pair) -> None:

@@ -1,5 +1,6 @@
 """Keeps messages from an application, without breaking an order that its node guarantees (``EventLoop.hold``)."""
 
+from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from typing import Self
@@ -54,16 +55,24 @@ def find_sequence(message: Message, *, are_epochs_ordered: bool) -> Hashable:
 
 
 class HeldEvents:
-    """The events that one instance of an application has yet to receive, in their order of arrival."""
+    """The events that one instance of an application has yet to receive, in their order of arrival.
+
+    Attributes:
+        streaks: For each origin, the number of its latest messages that are all held.
+    """
 
     def __init__(self) -> None:
         self.events: list[HeldEvent] = []
+        self.streaks: Counter[str] = Counter()
         self._sequences: set[Hashable] = set()
 
     def try_add(self, event: HeldEvent) -> bool:
         """Adds an event if it is held or must follow a held event. The end of the catch-up follows the whole log."""
         is_behind = event.sequence in self._sequences if event.message else bool(self._sequences)
-        if not is_behind and not any(hold._is_active for hold in event.holds):
+        is_held = is_behind or any(hold._is_active for hold in event.holds)
+        if message := event.message:
+            self.streaks[message.origin] = self.streaks[message.origin] + 1 if is_held else 0
+        if not is_held:
             return False
         self.events.append(event)
         if event.sequence is not None:
@@ -72,4 +81,5 @@ class HeldEvents:
 
     def take_released(self) -> list[HeldEvent]:
         events, self.events, self._sequences = self.events, [], set()
+        self.streaks.clear()
         return [event for event in events if not self.try_add(event)]

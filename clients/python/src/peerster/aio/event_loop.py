@@ -633,8 +633,8 @@ class EventLoop:
             if not _is_notice(event):
                 held.holds = [each for each in list(self._holds) if await resolve(each._predicate(app.name, message))]
         if app._held.try_add(held):
-            if message:
-                self._trace_hold(app, f"holds a message from {message.origin}: {message.text[:100]}")
+            if message and app._held.streaks[message.origin] == 1:
+                self._trace_hold(app, f"holds messages from {message.origin}, starting with: {message.text[:100]}")
         elif app._released:
             self._schedule_released(app, held)
         else:
