@@ -37,10 +37,10 @@ export function formatReadmeResults(results: Results): string {
   const failure = mediansOf(failures);
   const test = mediansOf(wholeTest);
   const cluster = mediansOf(newCluster);
-  return `- **A crash pauses deliveries briefly:** for ${failure('leader.pause.peerster')} ms if the seed node is killed, and ${failure('relay.pause.peerster')} ms if the relay is. NATS JetStream, which keeps a total order, pauses for ${failure('leader.pause.jetstream')} ms if its leader is killed.
-- **Emulated tests are fast.** A test with five nodes, 100 messages and a restart takes ${test('total.warm-emulated')} ms, or ${test('total.first-emulated')} ms as the first of a run.
-- **New processes are slow.** That test takes ${test('total.peerster')} ms and ${test('memory.peerster')} MB with five processes, against ${test('total.nats')} ms and ${test('memory.nats')} MB with core NATS.
-- **Single calls are slow.** New nodes deliver ${cluster('rate.peerster')} messages per second with one call each, against ${cluster('rate.jetstream')} for JetStream.`;
+  return `- **A crash pauses deliveries only briefly.** In a cluster of five servers, a subscriber receives nothing for ${failure('relay.pause.peerster')} ms after the server that relays its messages is killed, compared with ${failure('leader.pause.jetstream')} ms in JetStream, which must elect a new leader to keep its total order.
+- **Emulated tests are fast.** A Go test that starts five nodes, delivers 100 messages and restarts one node takes ${test('total.warm-emulated')} ms in a warmed-up emulator and ${test('total.first-emulated')} ms in a new one, compared with ${test('total.nats')} ms for five core NATS processes.
+- **Real processes are slow to test with.** With one process for each node, the same test takes ${test('total.peerster')} ms and ${test('memory.peerster')} MB of memory in total, compared with ${test('total.nats')} ms and ${test('memory.nats')} MB for core NATS.
+- **Single calls are slow.** If a client publishes one message per call and waits for each response, five newly started nodes deliver ${cluster('rate.peerster')} messages per second, compared with ${cluster('rate.jetstream')} for JetStream.`;
 }
 
 export function formatWholeTestTable(results: Results): string {
