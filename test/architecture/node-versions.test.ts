@@ -15,6 +15,7 @@ test.each([
   ['.github/workflows/release.yml', `node-version: ${major}`],
   ['examples/scale/github-actions.yaml', 'node-version-file: .node-version'],
   ['.node-version', major],
+  ['README.md', `Node.js ${minimum} or later`],
   ['docs/getting-started/installation.md', `Node.js ${minimum} or`],
   ['Makefile', `Node.js ${minimum} or later`],
   ['src/cli/launch/check-node-version.ts', `major === ${major} && minor < ${minor}`],
