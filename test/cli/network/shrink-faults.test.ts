@@ -244,6 +244,7 @@ describe('the failure of a test', () => {
     expect(findFailure(output, '', directory)).toMatchObject({ message, location });
   });
 
+  // cspell:ignore opentest
   /** The output of each runner, given a line of the test's log, the error's message and the line that raised it. */
   const RUNNERS: Record<string, (log: string, message: string, line: number) => string> = {
     java: (log, message, line) =>

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEventKind, NewNode, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
@@ -220,6 +221,21 @@ test('RunUntil stops at a delivery, an event, convergence or the timeout', async
     conditionMet: false,
     time: toDuration(1_200),
   });
+});
+
+test('a restart in RunTimeline loses the memory of the node by default', async () => {
+  const { networks } = await startTestServer();
+  const file = 'nodes: 1\ntopology: line\nwarmUp: 0\nworkload: { from: n1, once: 0 }\nassert: noneLost';
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: file } });
+  const nodes = { names: ['n1'] };
+  await networks.runTimeline({
+    entries: [
+      { at: toDuration(2_000), action: { $case: 'crash', value: nodes } },
+      { at: toDuration(3_000), action: { $case: 'restart', value: { nodes } } },
+    ],
+  });
+  await networks.advance({ duration: toDuration(4_000) });
+  expect(inspect(await networks.getReport({}), { depth: null })).toContain('n1 lost messages in a restart');
 });
 
 test('RunUntil checks a node again if it had the rumors but has since lost its state', async () => {
