@@ -81,7 +81,8 @@ def generate(seed: int) -> Network:
         "workload": _workload(rng, features, steady[0]),
         "timeline": _timeline(rng, features, names, steady, victims, duration_ms),
         **_churn(rng, features, churning, duration_ms),
-        "settings": {},
+        # The command would turn anti-entropy off for a custom strategy, but the server would not.
+        "settings": {"antiEntropy": "1 s"},
     }
     if "retention" in features:
         keys["settings"]["maxLogEntries"] = rng.randint(2, 5)

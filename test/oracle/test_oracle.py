@@ -27,6 +27,7 @@ LOSSY_RING = {
     "links": {"delay": "20-50 ms", "loss": 0.1},
     "workload": {"from": "n1", "every": "300 ms", "messages": 4},
     "timeline": [{"at": "200 ms", "crash": "n3"}],
+    "settings": {"antiEntropy": "1 s"},
 }
 
 # The metric in each row of the terminal's report.

@@ -37,7 +37,7 @@ export type ScenarioVariants = readonly [ScenarioVariant, ...ScenarioVariant[]];
 
 /**
  * Returns one variant of the scenario for each strategy in --compare, or a single variant with the strategy from
- * --strategy or the network file. Per-node strategy overrides are preserved.
+ * --strategy or the network file. Per-node strategy overrides are preserved. See also `isolateStrategies`.
  *
  * @throws UsageError if the options conflict or a strategy cannot be loaded.
  */
@@ -63,7 +63,26 @@ export async function loadVariants(
   for (const variant of variants) await checkScenarioVariant(variant.scenario);
   if (!variants.some((variant) => strategiesOf(variant.scenario).some(isStrategyName)))
     withUsageErrors(() => checkSettingsAffectStrategy(parseOverrides(flags.set).settings, relative('.', first.title)));
-  return variants;
+  const isolated = isolateStrategies(variants.map((variant) => variant.scenario));
+  const [head, ...tail] = variants.map((variant, at) => ({ ...variant, scenario: isolated[at] as Scenario }));
+  return [head as ScenarioVariant, ...tail];
+}
+
+/** The --set value with which a command repeats one of the runs that `isolateStrategies` has changed. */
+export const NO_ANTI_ENTROPY = 'antiEntropy=0';
+
+/**
+ * Turns anti-entropy off in the scenarios of an experiment if any of them has a custom network-wide strategy. Anti-entropy
+ * would otherwise deliver the messages even for a strategy that sends nothing. A scenario that sets the interval keeps it.
+ */
+export function isolateStrategies(scenarios: readonly Scenario[]): readonly Scenario[] {
+  if (!scenarios.some((each) => !isStrategyName(strategyOf(each)) && hasBuiltInNodes(each))) return scenarios;
+  return scenarios.map((each) => ({ ...each, settings: { antiEntropy: 0, ...each.settings } }));
+}
+
+/** Reports whether `isolateStrategies` has turned anti-entropy off. */
+export function isIsolated(before: Scenario, after: Scenario): boolean {
+  return before.settings.antiEntropy !== after.settings.antiEntropy;
 }
 
 /**

@@ -100,6 +100,22 @@ export function collectScenarioNotes(...scenarios: readonly Scenario[]): string[
   ];
 }
 
+/**
+ * Returns the state of anti-entropy for the header of a report, for example `anti-entropy off`. It is `partly on` if the
+ * scenarios or their nodes differ.
+ */
+export function describeAntiEntropy(...scenarios: readonly Scenario[]): string {
+  const states = new Set(
+    scenarios.flatMap((scenario) => [
+      scenario.settings.antiEntropy !== 0 && strategyOf(scenario) !== 'simple',
+      ...[...scenario.overrides, ...scenario.nodes, ...addedNodes(scenario)].flatMap(({ settings }) =>
+        settings?.antiEntropy === undefined ? [] : settings.antiEntropy > 0,
+      ),
+    ]),
+  );
+  return `anti-entropy ${states.size > 1 ? 'partly on' : states.has(true) ? 'on' : 'off'}`;
+}
+
 /** Warns that a comparison of strategies on moving nodes mostly measures anti-entropy, which runs under all of them. */
 export function noteSharedAntiEntropy(scenarios: readonly Scenario[]): string[] {
   const isComparison = new Set(scenarios.map((scenario) => strategiesOf(scenario).join())).size > 1;

@@ -38,7 +38,9 @@ describe('peerster network run --compare', () => {
   test('--compare prints the strategies side by side and marks the best value', { tags: ['slow'] }, async () => {
     const { status, io } = await run(file('both.yaml', NETWORK), '--compare', 'tree,mongering', '--runs', '2');
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/^both: 16 nodes, regular:4, emulated, 2 runs per strategy with the same seeds\n/);
+    expect(io.stdout).toMatch(
+      /^both: 16 nodes, regular:4, emulated, anti-entropy on, 2 runs per strategy with the same seeds\n/,
+    );
     expect(io.stdout).toMatch(/^ +tree +mongering +lower bound$/m);
     expect(io.stdout).toMatch(/^rumors per delivery +[\d.]+ \* +[\d.]+ +1$/m);
     expect(io.stdout).toMatch(/^bytes per delivery, with headers +/m);
@@ -296,16 +298,22 @@ end: 900 s
   const strategies = () =>
     `${file('idle.ts', 'export default () => ({});')},${join(ROOT, 'examples/strategies/epidemic.ts')}`;
 
-  test('a comparison points out anti-entropy, in the terminal and on the page', async () => {
+  test('a comparison points out anti-entropy if the file turns it on, in the terminal and on the page', async () => {
     const page = join(directory, 'ferry.html');
-    const { io } = await run(file('ferry.yaml', FERRY), '--compare', strategies(), '--html', page);
+    const { io } = await run(
+      file('ferry.yaml', `${FERRY}settings: { antiEntropy: 1 s }`),
+      '--compare',
+      strategies(),
+      '--html',
+      page,
+    );
     expect(io.stdout).toMatch(NOTE);
     expect(readFileSync(page, 'utf8')).toMatch(NOTE);
     expect((await run(file('ferry.yaml', FERRY))).io.stdout).not.toMatch(NOTE);
   });
 
   test('without anti-entropy, epidemic routing delivers and an empty strategy does not', async () => {
-    const { io } = await run(file('ferry.yaml', FERRY), '--compare', strategies(), '--set', 'antiEntropy=0');
+    const { io } = await run(file('ferry.yaml', FERRY), '--compare', strategies());
     expect(io.stdout).not.toMatch(NOTE);
     expect(io.stdout).toMatch(/time to 100% +never +14 min 23 s \*/);
     expect(io.stdout).toMatch(/packets per delivery +n\/a +\d/);
@@ -339,7 +347,7 @@ end: 7 s
         ...options,
       );
     };
-    expect((await sweep('shared')).io.stderr).toMatch(NOTE);
+    expect((await sweep('shared', '--set', 'antiEntropy=1s')).io.stderr).toMatch(NOTE);
     expect(readFileSync(join(directory, 'shared/sweep.html'), 'utf8')).toMatch(NOTE);
     const { io } = await sweep('alone', '--set', 'antiEntropy=0');
     expect(io.stderr).not.toMatch(NOTE);

@@ -24,7 +24,7 @@ describe('peerster network run', () => {
     const path = file('kept.yaml', PASSING_NETWORK);
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, 1 run\n/);
+    expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, anti-entropy on, 1 run\n/);
     expect(io.stdout).toMatch(/time to 100% +[\d,]+ ms +80 ms\n/);
     expect(io.stdout).toMatch(/rumors per delivery +1\.29 +1\n/);
     expect(io.stdout).toContain('  passed  no messages lost  (100%');

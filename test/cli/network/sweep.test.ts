@@ -127,9 +127,9 @@ test('repeating a sweep executes only the missing runs', async () => {
   const flags = [file, '--runs', '3', '--output-dir', results()];
   await sweep(...flags);
   const before = table();
-  expect((await sweep(...flags)).io.stderr).toBe('lab: 3 runs, 0 remaining\n');
+  expect((await sweep(...flags)).io.stderr).toBe('lab: 3 runs, 0 remaining, anti-entropy on\n');
   expect(table()).toEqual(before);
-  expect((await sweep(...flags, '--runs', '4')).io.stderr).toBe('lab: 4 runs, 1 remaining\n');
+  expect((await sweep(...flags, '--runs', '4')).io.stderr).toBe('lab: 4 runs, 1 remaining, anti-entropy on\n');
   expect(table()).toHaveLength(5);
 });
 

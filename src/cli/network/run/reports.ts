@@ -45,12 +45,13 @@ import {
   trafficPerDelivery,
   worstMachineLoad,
 } from '../../../testbed/report/results.js';
+import { hasBuiltInNodes } from '../../../testbed/scenario/checks/scenario.js';
 import { isSelfOrganizing } from '../../../testbed/scenario/membership.js';
 import { formatNames } from '../../../testbed/scenario/node-patterns.js';
 import { MAELSTROM, toMaelstromId } from '../../../testbed/scenario/programs/courses/maelstrom.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
-import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
+import { collectScenarioNotes, describeAntiEntropy } from '../../../testbed/scenario/strategy.js';
 import { formatCount, formatNumber, formatPercent } from '../../../text/format.js';
 import { type Io, writeOutput } from '../../io.js';
 import { formatRounded, formatSparkline } from '../../output/format-values.js';
@@ -148,7 +149,8 @@ function formatTitle({ scenario, engine, runs }: StrategyRuns): string {
   const { name, nodes, topology } = scenario;
   const fixed = typeof topology === 'string' ? topology : formatCount(topology.length, 'link');
   const graph = isSelfOrganizing(scenario) ? 'self-organizing' : fixed;
-  return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}, ${runs.length === 1 ? '1 run' : `${runs.length} runs`}`;
+  const repair = hasBuiltInNodes(scenario) ? `, ${describeAntiEntropy(scenario)}` : '';
+  return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}${repair}, ${runs.length === 1 ? '1 run' : `${runs.length} runs`}`;
 }
 
 function formatCustomMetrics({ runs }: ScenarioRuns): string[] {

@@ -61,7 +61,7 @@ import {
   resolveRunFlags,
   toReproduction,
 } from '../run-flags.js';
-import { loadVariants, type ScenarioVariants } from '../scenario-variants.js';
+import { isIsolated, loadVariants, NO_ANTI_ENTROPY, type ScenarioVariants } from '../scenario-variants.js';
 import { formatShrinkCommand } from '../shrink/shrink-file.js';
 import { canUseWorkers, withWorkerPool } from '../with-worker-pool.js';
 import { writeReports, writeStartFailureReports } from './reports.js';
@@ -77,11 +77,14 @@ export async function runNetworkFile(file: string, given: RunFlags, io: Io): Pro
   io.preserveExitStatus();
   const source = await readNetworkText(file, io);
   const scenario = withSandbox(await loadScenario(source, given, io), given, io);
-  const flags = resolveRunFlags(given, scenario);
+  let flags = resolveRunFlags(given, scenario);
   const variants = await loadVariants(scenario, flags, source);
+  // Without the setting, a command that repeats only the built-in strategy of a comparison would run anti-entropy.
+  if (flags.compare !== undefined && isIsolated(scenario, variants[0].scenario))
+    flags = { ...flags, set: [NO_ANTI_ENTROPY, ...(flags.set ?? [])] };
   for (const out of [flags.junit, flags.deliveries, flags.customMetrics, flags.html])
     if (out !== undefined && out !== '-') createEmptyFile(out);
-  const provenance = provenanceOf(formatCommand(file, flags), scenario, source.sources);
+  const provenance = provenanceOf(formatCommand(file, flags), variants[0].scenario, source.sources);
   let strategies: readonly [StrategyRuns, ...StrategyRuns[]];
   try {
     if (flags.sandbox === true && readIsolationPayload(io) === undefined)

@@ -44,7 +44,7 @@ import { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
-import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
+import { collectScenarioNotes, describeAntiEntropy } from '../../../testbed/scenario/strategy.js';
 import { ErrorWithHint } from '../../../text/error-with-hint.js';
 import { formatCount, formatNumber } from '../../../text/format.js';
 import { checkInputLimit, INPUT_LIMITS } from '../../../text/input-limits.js';
@@ -53,7 +53,7 @@ import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import { type NetworkFileText, parseScenario, readNetworkText } from '../read-network-file.js';
 import { formatRunCommand, resolveRunFlags, toReproduction } from '../run-flags.js';
-import { checkScenarioVariant } from '../scenario-variants.js';
+import { checkScenarioVariant, isIsolated, isolateStrategies, NO_ANTI_ENTROPY } from '../scenario-variants.js';
 
 /**
  * The progress of one shard (a part of a parameter sweep that can be executed separately): the runs that are assigned
@@ -81,7 +81,9 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
   const missing = needed.filter(({ number }) => !finished.has(number));
   const subject = `${loaded.sweep.title}${shards > 1 ? `, shard ${shard} of ${shards}` : ''}`;
   const qualifier = loaded.sweep.until === undefined ? '' : 'up to ';
-  io.err(`${subject}: ${qualifier}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} remaining\n`);
+  io.err(
+    `${subject}: ${qualifier}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} remaining, ${loaded.sweep.antiEntropy}\n`,
+  );
   if (missing.length > 0) {
     const recorder = withUsageErrors(() => new ShardRecorder(directory.pathOf({ shard, shards }), directory.header));
     await executeRuns({ needed, missing, finished }, recorder, loaded, flags, io);
@@ -336,13 +338,13 @@ function formatMedians(sweep: SweepMedians): string {
 
 /** Formats the command line that reproduces one run of a sweep, given its parameter values and seed. */
 function formatSweepRun(
-  { parameters, files, engine }: SweepProvenance,
+  { parameters, files, engine, impliedOverrides = [] }: SweepProvenance,
   values: readonly string[],
   seed: number,
 ): string {
   return formatRunCommand(files[0]?.path ?? '-', seed, {
     engine,
-    set: toFileOverrides(parameters, values).map(formatOverride),
+    set: [...impliedOverrides, ...toFileOverrides(parameters, values).map(formatOverride)],
   });
 }
 
@@ -365,7 +367,8 @@ async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<Loade
   const runs = chooseRuns(flags);
   const parameters = parseParameters(flags, runs);
   const source = await readNetworkText(file, io);
-  const scenarios = await readScenarios(source, parameters, flags, io);
+  const given = await readScenarios(source, parameters, flags, io);
+  const scenarios = isolateStrategies(given) as LoadedSweep['scenarios'];
   const notes = collectScenarioNotes(...scenarios);
   for (const note of notes) io.err(`note: ${note}\n`);
   const { engine, seed } = resolveRunFlags({ ...flags, runs }, scenarios[0]);
@@ -377,6 +380,8 @@ async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<Loade
     seed,
     runs,
     until: flags.until,
+    antiEntropy: describeAntiEntropy(...scenarios),
+    ...(isIsolated(given[0], scenarios[0]) && { impliedOverrides: [NO_ANTI_ENTROPY] }),
     ...(notes.length > 0 && { notes }),
   };
   return { sweep, scenarios };

@@ -2,7 +2,7 @@
 
 import { escapeMarkup } from '../../../text/escape.js';
 import { formatCount } from '../../../text/format.js';
-import { noteSharedAntiEntropy } from '../../scenario/strategy.js';
+import { describeAntiEntropy, noteSharedAntiEntropy } from '../../scenario/strategy.js';
 import { coverageChart } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
 import { CARD_SIZE } from '../charts/plot.js';
@@ -58,6 +58,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance, r
     formatCount(scenario.nodes.length, 'node'),
     formatCount(metricDistribution(runs, 'rumors').median, 'message'),
     `${engine} engine`,
+    describeAntiEntropy(scenario),
     `${formatCount(runs.length, 'run')} per strategy, with the same ${runs.length === 1 ? 'seed' : 'seeds'}`,
   ];
   return htmlPage({

@@ -6,7 +6,7 @@ import { formatCount, formatNumber, formatPercent } from '../../../text/format.j
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
 import { hasExternalNodes } from '../../scenario/scenario.js';
-import { collectScenarioNotes, strategyOf } from '../../scenario/strategy.js';
+import { collectScenarioNotes, describeAntiEntropy, strategyOf } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { barChart, histogramChart } from '../charts/bars.js';
@@ -78,7 +78,7 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance, repro
     runs.length === 1 ? `seed ${runs[0].seed}` : `${runs.length} runs; figures are medians unless stated otherwise`;
   const program = hasExternalNodes(scenario)
     ? 'external nodes'
-    : `${strategyOf(scenario).split(/[/\\]/).at(-1)} strategy`;
+    : `${strategyOf(scenario).split(/[/\\]/).at(-1)} strategy · ${describeAntiEntropy(scenario)}`;
   return htmlPage({
     kind: 'Run report',
     title: scenario.name,

@@ -287,6 +287,8 @@ export interface SweepCombination {
 export interface SweepResults {
   /** Name of the network. */
   readonly title: string;
+  /** Whether anti-entropy ran, for example `anti-entropy off`. */
+  readonly antiEntropy?: string | undefined;
   /** Version and command line with which the sweep can be reproduced. */
   readonly provenance: string;
   readonly notes?: readonly string[];

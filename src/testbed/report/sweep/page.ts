@@ -48,8 +48,12 @@ export function sweepPage(sweep: SweepMedians, reproduction?: Reproduction): str
   return htmlPage({
     kind: 'Parameter sweep',
     title: sweep.title,
-    subtitle:
+    subtitle: [
+      sweep.antiEntropy ?? [],
       'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.',
+    ]
+      .flat()
+      .join(' · '),
     lead:
       (failed === 0 ? '' : notice('FAIL', `${formatCount(failed, 'run')} failed (see runs.csv).`)) +
       reproductionMarkup(reproduction) +

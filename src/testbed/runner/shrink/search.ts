@@ -5,6 +5,7 @@
 // faults permanent. Both propose candidates to a `ShrinkSearch`, which keeps a candidate only if it fails in the same
 // way as the original.
 
+import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { COURSE_MODE } from '../../../core/protocol/node-mode.js';
 import type { Settings } from '../../../core/protocol/settings.js';
@@ -14,6 +15,7 @@ import { type Fault, faultDefinition, type LinkFault } from '../../scenario/faul
 import { getLinkSelectorDefinition, type LinkSelector } from '../../scenario/faults/link-selector.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { addedNodes, hasExternalNodes, latestEndTimeMs, type Scenario } from '../../scenario/scenario.js';
+import { strategyOf } from '../../scenario/strategy.js';
 import { removeConflictingEntries } from '../../scenario/timeline/plan-timeline.js';
 import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
@@ -77,7 +79,12 @@ const PASSES: readonly Pass[] = [
   createListPass('overrides'),
   createPass(
     ({ settings }) => Object.entries(settings),
-    (scenario, settings) => ({ ...scenario, settings: Object.fromEntries(settings) as Partial<Settings> }),
+    (scenario, retained) => {
+      const settings = Object.fromEntries(retained) as Partial<Settings>;
+      // Without this setting, a trial of a custom strategy would run anti-entropy, but `network run` would not.
+      const isNeeded = !isStrategyName(strategyOf(scenario)) && settings.antiEntropy !== scenario.settings.antiEntropy;
+      return isNeeded ? undefined : { ...scenario, settings };
+    },
   ),
 ];
 

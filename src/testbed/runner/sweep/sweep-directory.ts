@@ -425,6 +425,10 @@ export interface SweepProvenance extends SweepPlan, Provenance {
   readonly engine: EngineKind;
   /** The notes about the network file. Absent if there are none. */
   readonly notes?: readonly string[];
+  /** The result of `describeAntiEntropy`. Absent in the directories of versions before 1.3.0. */
+  readonly antiEntropy?: string;
+  /** The --set values that the sweep has added to every run. A command that repeats one run needs them. */
+  readonly impliedOverrides?: readonly string[];
 }
 
 /**
@@ -447,13 +451,13 @@ function fingerprintOfSweep(sweep: SweepProvenance): string {
 
 /** Groups the finished runs by combination. The result does not depend on sharding, execution order or the machine. */
 export function collectSweepResults(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
-  const { title, parameters, notes = [] } = sweep;
+  const { title, antiEntropy, parameters, notes = [] } = sweep;
   const combinations = combinationsOf(parameters).map((values) => ({ values, runs: [] as SweepRun[] }));
   for (const { number, combination } of neededRuns(sweep, finished)) {
     const run = finished.get(number);
     if (run !== undefined) combinations[combination]?.runs.push(run);
   }
-  return { title, provenance: formatProvenance(sweep), notes, parameters, combinations };
+  return { title, antiEntropy, provenance: formatProvenance(sweep), notes, parameters, combinations };
 }
 
 /** Atomically replaces a file. If the write fails, leaves the old file intact and throws DISK_FAILED. */
