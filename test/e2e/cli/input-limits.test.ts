@@ -290,7 +290,7 @@ test.each([
   ],
   ['an edge list', 'topology: { file: data }', () => 'a b\n'.repeat(2e6)],
   ['a GML file', 'topology: { file: data }', () => `graph [ ${'edge [ source 1 target 2 ]\n'.repeat(2e6)} ]`],
-  ['a trace', ring(3, 'churn: { trace: data }'), () => '1 n1 down\n'.repeat(2e6)],
+  ['a trace', ring(3, 'churn: { trace: data, until: 9 s }'), () => '1 n1 down\n'.repeat(2e6)],
 ])('%s that does not fit in the heap is refused', async (_, yaml, generate) => {
   write('data', generate());
   await expect(check(yaml)).rejects.toThrow(/data: reading the data needs about .* exceeds the heap limit/);
