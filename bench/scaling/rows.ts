@@ -428,7 +428,7 @@ ${lines(n, (index) => `  - { at: ${50 * index} ms, loss: 9%, on: n${1 + random.b
   ),
   'run-churn-trace': networkRow(1_000, 'event', 'run', ({ n }) => [
     `${SMALL_RUN}\ntimeout: 60 min\nchurn: { trace: data, until: ${2_000 + 20 * n} ms, memory: kept }`,
-    lines(n, (index) => `${1_000 + 20 * index} n${1 + ((index >> 1) % 10)} ${index % 2 === 0 ? 'down' : 'up'}`),
+    `time_ms node state\n${lines(n, (index) => `${1_000 + 20 * index} n${1 + ((index >> 1) % 10)} ${index % 2 === 0 ? 'down' : 'up'}`)}`,
   ]),
   'run-mobility': networkRow(200, 'node', 'run', ({ n }) => {
     const side = Math.round(100 * Math.sqrt(n));
