@@ -26,7 +26,9 @@ import { pipeline } from 'node:stream/promises';
 import { fingerprint } from '../core/hashing/fingerprint.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { describeDiskError } from './disk-full.js';
-import { ensureDurableDirectory, hasAccess, syncDirectoryIfSupported, tryListDirectory } from './ensure-directory.js';
+import { ensureDurableDirectory } from './ensure-directory.js';
+import { hasAccess, tryListDirectory } from './inspect-path.js';
+import { syncDirectoryIfSupported } from './sync-directory.js';
 
 let hostId: string | undefined;
 /**

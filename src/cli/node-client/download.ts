@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { type DownloadProgress, NodeFile } from '../../gen/peerster/v1/node.js';
-import { hasAccess } from '../../system/ensure-directory.js';
+import { hasAccess } from '../../system/inspect-path.js';
 import { makePartialFilePath, moveIntoPlace, removeAbandonedFiles } from '../../system/partial-files.js';
 import { escapeName } from '../../text/escape.js';
 import { formatBytes } from '../../text/format.js';

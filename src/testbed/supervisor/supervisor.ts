@@ -8,7 +8,7 @@ import { execFile } from 'node:child_process';
 import { closeSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { tryListDirectory } from '../../system/ensure-directory.js';
+import { tryListDirectory } from '../../system/inspect-path.js';
 import { readProcFile } from '../../system/proc-file.js';
 import type { SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { SupervisedProcess } from './supervised-process.js';

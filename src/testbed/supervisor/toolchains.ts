@@ -12,7 +12,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
-import { tryListDirectory } from '../../system/ensure-directory.js';
+import { tryListDirectory } from '../../system/inspect-path.js';
 
 export interface Toolchains {
   /** The directories for the sandbox's PATH, except /usr/bin, which must come last so that it hides no toolchain. */

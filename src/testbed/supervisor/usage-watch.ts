@@ -2,7 +2,7 @@
 // usage several times per second, using /proc and the file system.
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryListDirectory } from '../../system/ensure-directory.js';
+import { tryListDirectory } from '../../system/inspect-path.js';
 import { readProcFile } from '../../system/proc-file.js';
 import type { LaunchOptions } from './protocol.js';
 
