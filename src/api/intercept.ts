@@ -6,6 +6,7 @@
 
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { type NodeServiceClient, NodeServiceDefinition } from '../gen/peerster/v1/node.js';
+import { decodeWatchResponse } from './messages/lazy-batch.js';
 import type { NodeRoute } from './node-route.js';
 import { createServiceClient, decodeRequest, mapStream, readUnaryResponse } from './rpc-method.js';
 
@@ -47,7 +48,10 @@ const KEYS = new Map((Object.keys(methods) as (keyof Methods)[]).map((key) => [p
 export function intercept(findRoute: () => CallRoute, interceptors: readonly Interceptor[]): InterceptedRoute {
   const chain = (key: keyof Methods) => {
     const { requestType, responseType, responseStream } = methods[key];
-    const [requests, responses] = [reuseEncoding(requestType), reuseEncoding(responseType)];
+    const requests = reuseEncoding(requestType);
+    const responses = reuseEncoding(
+      key === 'watchRumors' ? { ...responseType, decode: decodeWatchResponse } : responseType,
+    );
     const send: AnyNext = (request, call) => {
       const stream = mapStream(findRoute().call(pathOf(key), requests.encode(request), call), responses.decode);
       return responseStream ? stream : readUnaryResponse(stream);

@@ -40,7 +40,7 @@ export function translateAddresses(links: PeerLinks, node: number): Interceptor 
       }),
     watchRumors: (request, call, next) =>
       mapStream(next(request, call), ({ event, ...rest }) => {
-        if (event?.$case === 'batch') event.value.messages = event.value.messages.map(at('receivedFrom'));
+        if (event?.$case === 'batch') event.value = { messages: event.value.messages.map(at('receivedFrom')) };
         return { ...rest, event };
       }),
     watchEvents: (request, call, next) =>
