@@ -73,7 +73,7 @@ export abstract class LinkedSimulator extends Simulator {
     if (state === 'up')
       this.chosenLinks?.update(
         index,
-        Array.from(core.neighbors, ({ port }) => port),
+        [...core.neighbors].map(({ port }) => port), // Array.from with a function is several times as slow.
       );
     else if (core.membership?.hasLeft === true && this.leaving.delete(index))
       this.defer(() => this.disconnectAll(index));

@@ -7,6 +7,7 @@
 import { randomUUID, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
+import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { SOCKET_KEY_BYTES, splitFrames, toFrame } from '../../../../clients/typescript/src/loop-frames.js';
 import { decodeRequest } from '../../../api/rpc-method.js';
 import { invalidRequest, limitError } from '../../../core/protocol/errors.js';
@@ -25,6 +26,7 @@ export const offerLoopSocket: OfferSocket = async (key, requests) => {
   // The temporary directory of macOS has so long a path that the address would exceed its limit of 104 bytes.
   const address = `${process.platform === 'linux' ? '\0' : '/tmp/'}peerster-loop-${randomUUID()}`;
   const candidates = new Set<Socket>();
+  const writer = new BinaryWriter(); // A new writer would grow its buffer again for each response.
   let owner: Socket | undefined;
 
   const withdraw = (): void => {
@@ -65,7 +67,7 @@ export const offerLoopSocket: OfferSocket = async (key, requests) => {
       if (owner === undefined) withdraw();
       // A client that sent requests without reading the responses would fill the memory.
       else if (owner.writableLength > LIMITS.requestBytes) throw invalidRequest('too many unread responses');
-      else owner.write(toFrame(RunEventLoopResponse.encode(response).finish()));
+      else owner.write(toFrame(RunEventLoopResponse.encode(response, writer).finish()));
       return owner !== undefined;
     },
     close() {
