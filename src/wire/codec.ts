@@ -381,8 +381,11 @@ export function decodeRumor(bytes: Uint8Array, offset: number, end: number): Rum
   return readRumor(reader, true);
 }
 
-/** Maximum ratio between the size of a large datagram and the size of a rumor that keeps views of the datagram. */
-const MAX_SHARING_RATIO = 16;
+/**
+ * Maximum ratio between the size of a large datagram and the size of a rumor that keeps views of the datagram. A full
+ * bundle has 16 rumors of 4 kB, and also headers.
+ */
+const MAX_SHARING_RATIO = 20;
 
 const copyReader = new ProtobufReader();
 

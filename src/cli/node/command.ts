@@ -22,6 +22,7 @@ import { describeUnusedSetting, findUnusedSettings } from '../../node/option-che
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
 import { isLoopback } from '../../system/address.js';
+import { countBuffersAsHeap } from '../../system/external-memory.js';
 import type { LineWriter } from '../../system/line-writer.js';
 import { whenAborted } from '../../system/when-aborted.js';
 import type { AttachableNode } from '../../testbed/engines/attached/node/attachable-node.js';
@@ -241,6 +242,7 @@ class NodeRunner {
       await Promise.race([node.ready().catch(() => {}), ended]);
     this.outputs.beforeReady?.();
     this.announce(node, server, metrics);
+    countBuffersAsHeap();
     if (attachable === undefined) return;
     this.options = {
       ...options,
