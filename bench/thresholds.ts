@@ -50,12 +50,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'fixtures-memory.growth': { atMost: 2 },
 
   // One call per event makes the events at least three times as slow. With a server per test as well, the seeds are at
-  // least six times as slow. Keep the margins below these factors.
-  'loop-events.python.ratio': { atLeast: 0.095 },
-  'loop-events.go.ratio': { atLeast: 0.105 },
+  // least six times as slow. Keep the margins below these factors. The duet's seeds cover Python and Go.
   'loop-events.typescript.ratio': { atLeast: 0.18 },
-  'loop-seeds.python.ratio': { atLeast: 0.09 },
-  'loop-seeds.go.ratio': { atLeast: 0.08 },
   'loop-seeds.typescript.ratio': { atLeast: 0.17 },
 
   // Loading the main bundle through a decoded copy of its source adds 17 MB.

@@ -1,7 +1,7 @@
 // The workloads of the duet. They use only the command line, the API and the clients' public names,
 // which both builds understand.
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -254,6 +254,38 @@ function testCalls(language: Language, count: number): Workload {
   };
 }
 
+/**
+ * Returns a workload that runs the first seeds of a test with each build's own copy of the test and of the client. The
+ * CPU time covers the test and its server, so the result is also the change in seeds per CPU minute.
+ *
+ * @param path The test's directory in a checkout.
+ * @param prepare Returns the command for the test in `cwd`. It can put files into `directory`.
+ */
+function searchSeeds(path: string, prepare: (cwd: string, directory: string) => string[]): Workload {
+  return (programs, directory) => {
+    const roots = programs.map((program) => resolve(program, '../..'));
+    const commands = roots.map((root) => prepare(`${root}/${path}`, mkdtempSync(`${directory}/`)));
+    return Promise.all(
+      roots.map(async (root, index) => {
+        const env = {
+          ...environment(),
+          PEERSTER_PROGRAM: `${root}/dist/peerster.cjs`,
+          PEERSTER_DEFAULT_SEED: '1',
+          PYTHONPATH: `${root}/clients/python/src`,
+          LAB_SUBMISSION: `${root}/examples/lab/store/solution`,
+        };
+        const args = pinToCore(PYTHON, resolve('bench/duet/cpu-time.py'), ...(commands[index] as string[]));
+        const options = { cwd: `${root}/${path}`, env, timeout: TIMEOUT_S * 1_000 };
+        return Number((await promisify(execFile)('taskset', args, options)).stdout);
+      }),
+    );
+  };
+}
+
+const SEEDS = 8;
+const PYTHON = resolve('.cache/python/bin/python');
+const PYTEST = [PYTHON, '-m', 'pytest', '-q', '-pno:cacheprovider', `--peerster-runs=${SEEDS}`];
+
 export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'emulated-tree': emulate({ strategy: 'tree' }),
   'emulated-mongering': emulate({ strategy: 'mongering' }),
@@ -276,6 +308,12 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   'client-go': testCalls('go', 1_500),
   'client-python': testCalls('python', 800),
   'client-typescript': testCalls('typescript', 1_000),
+  'seeds-paxos': searchSeeds('studies/seed-search/paxos', () => PYTEST),
+  'seeds-lab': searchSeeds('examples/lab/store/handout', () => [...PYTEST, '-k', 'test_random_faults']),
+  'seeds-raft': searchSeeds('studies/seed-search/raftkv', (cwd, directory) => {
+    execFileSync('go', ['test', '-c', '-o', `${directory}/raftkv.test`], { cwd });
+    return [`${directory}/raftkv.test`, '-test.run=TestKV', `-test.count=${SEEDS}`];
+  }),
   'start-node': start(async (side) => {
     await side.startNode('new');
     return side.cpuTime;

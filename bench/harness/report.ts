@@ -55,6 +55,8 @@ ${sections.join('\n\n')}
 Both builds run each workload at the same time on one core, so that the machine's noise affects both equally. This
 comparison is called the duet. Its workloads cover the emulator, single sends, batches, watches, downloads, TLS and startup.
 Three more workloads compare the CPU time of a Go, a Python and a TypeScript test process that makes calls under its fixtures.
+Another three run eight seeds each of the [seed search](seed-search.md)'s Paxos and raft tests and of the store lab. They
+count the test and its server together, so they guard the seeds per CPU minute.
 **The check fails if a workload needs over 3% more CPU time.** To accept a slowdown, or to protect a speedup, write a newer
 commit's hash to that file, and give the reason in the commit message.
 
