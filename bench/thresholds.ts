@@ -54,8 +54,8 @@ export const THRESHOLDS: Readonly<Record<string, Threshold>> = {
   'loop-events.typescript.ratio': { atLeast: 0.18 },
   'loop-seeds.typescript.ratio': { atLeast: 0.17 },
 
-  // Loading the main bundle through a decoded copy of its source adds 17 MB.
-  'start.ready.memory': { atMost: 39 },
+  // Loading the main bundle through a decoded copy of its source adds 9 MB or more.
+  'start.ready.memory': { atMost: 36 },
   // This guard is an absolute time, because it separates a few round trips from the 50 ms after which a node asks again.
   'first-message.default': { atMost: 25 },
 
