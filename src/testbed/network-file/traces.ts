@@ -189,8 +189,13 @@ function findLayout(
   const indexes = findColumns(names, form);
   const scales = readScales(names, form, indexes);
   const dataAt = header === undefined ? findFirstData(all, indexes[0] as number) : all.indexOf(header) + 1;
-  if (header === undefined && dataAt > 0)
-    addNote(`skipped ${quoteInput(all[dataAt - 1]?.text ?? '')} as a header or a title`);
+  const replaced = header === undefined ? all[dataAt - 1] : undefined;
+  if (replaced !== undefined) {
+    const named = findColumns(replaced.fields, form);
+    if (!named.includes(-1) && named.indexOf(indexes[0] as number) > 0)
+      throw rowError(replaced, 'has another order than "columns"; list the names in the order of this header');
+    addNote(`skipped ${quoteInput(replaced.text)} as a header or a title`);
+  }
   if (header !== undefined) {
     const early = all.slice(0, dataAt - 1).find(({ fields }) => fields.length > 2 && isNumber(fields[0]));
     if (early !== undefined) throw rowError(early, 'precedes the header; keep one header, at the top');

@@ -312,6 +312,13 @@ describe('parseContactTrace', () => {
   ])('%j is rejected', (text, message) => {
     expect(() => parseContactTrace(text)).toThrow(message);
   });
+
+  test('"columns" is refused if the header has a node where it has the time', () => {
+    const parse = (columns: string[]) =>
+      parseContactTrace('node1,node2,start,end\n1,2,10,20', () => {}, {}, { columns });
+    expect(() => parse(['start_s', 'end_s', 'node1', 'node2'])).toThrow('has another order than "columns"');
+    expect(parse(['node1', 'node2', 'start_s', 'end_s']).nodes).toEqual(['1', '2']);
+  });
 });
 
 describe('a network file with a trace', () => {
@@ -371,6 +378,7 @@ describe('a network file with a trace', () => {
     [`nodes: [a, "1"]\n${CONTACTS}`, '2:1: the trace has no contact between two of these nodes; it names 0, 1'],
     ['mobility: { contacts: trace, duration: 5 s }', '"duration" apply only to a table'],
     ['mobility: { range: 5, columns: [time_s] }', 'put "columns" next to "positions"'],
+    ['mobility: { contacts: trace, columns: [time_s, _, _, node1, node1] }', '"columns" names "node1" twice'],
     ['mobility: { range: 5 }', '"mobility" requires "range" and "move", or "contacts"'],
     [`${CONTACTS}\ntimeline: { at: 1 s, link: ["0", "1"] }`, 'changes the links of a moving node'],
     [

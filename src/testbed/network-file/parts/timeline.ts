@@ -89,7 +89,10 @@ function traceFile<T>(
 
 function columnsField(example: string): Field<readonly string[]> {
   return {
-    shape: listOf(text, `a list of column names, for example ${example}`),
+    shape: checked(listOf(text, `a list of column names, for example ${example}`), (names) => {
+      const repeated = names.find((name, at) => name !== '_' && names.indexOf(name) < at);
+      return repeated && `"columns" names "${repeated}" twice; write "_" for a column to skip`;
+    }),
     description: `Names of the columns of the table, in their order and with the unit of time, for example \`${example}\`. Required unless the table's header states both. Use \`_\` to skip a column. Further columns are ignored.`,
   };
 }
