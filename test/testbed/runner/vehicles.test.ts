@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { parseNetworkFile } from '../../../src/testbed/network-file/network-file.js';
+import { shrink } from '../../../src/testbed/runner/shrink/shrink.js';
 import { runScenarioOnce } from '../../support/scenarios.js';
 
 /** The seconds in which each vehicle is listed. All vehicles are close together, except for `far`. */
@@ -48,5 +49,24 @@ describe('a run with floating car data', () => {
   test('a message without a named sender comes from a vehicle that is present', async () => {
     const { report } = await run('workload: { start: 9 s, every: 100 ms, messages: 20 }\nend: 18 s');
     expect(report).toMatchObject({ rumors: 20, deliveries: 20, deliveryRatio: 1 });
+  });
+
+  test('a workload skips the messages that are due after the last vehicle has left, and a note says so', async () => {
+    const keys = 'workload: { every: 10 s, messages: 5 }';
+    expect(read(keys).notes).toContainEqual(expect.stringContaining('lists no vehicle at 40,000 ms'));
+    expect((await run(keys)).report.rumors).toBe(3);
+    expect(read('workload: { every: 10 s, messages: 3 }').notes.join()).not.toContain('lists no vehicle');
+  });
+
+  test('shrinking does not end at a delivery to a vehicle that had left', async () => {
+    const result = await shrink(read('workload: { from: stays, once: 20 s }\nassert: noneLost'), {
+      seed: 1,
+      invariants: false,
+      timeoutMs: 60_000,
+      signal: new AbortController().signal,
+      onTrial: () => {},
+    });
+    expect(result?.smallest.scenario.mobility).toBeDefined();
+    expect(result?.smallest.failure.description).toMatch(/never reached (?!.*gone)/);
   });
 });

@@ -53,8 +53,9 @@ export function* noteDoubtfulPositions(scenario: Scenario): Generator<string> {
   }
 }
 
-/** Yields a note if a workload names vehicles that are absent when it starts. */
-function* absentSenders({ mobility, workload }: Scenario): Generator<string> {
+/** Yields a note if a workload names vehicles that are absent when it starts, or starts or ends without any vehicle. */
+function* absentSenders(scenario: Scenario): Generator<string> {
+  const { mobility, nodes, workload } = scenario;
   const names = vehiclesOf(mobility).map(({ node }) => node);
   const isPresent = createPresence(mobility, names);
   const absent = names.filter((name, node) =>
@@ -62,6 +63,12 @@ function* absentSenders({ mobility, workload }: Scenario): Generator<string> {
   );
   if (absent.length > 0)
     yield `the trace does not list ${formatNames(absent)} when the workload starts; an absent vehicle skips its messages`;
+  if (names.length < nodes.length) return;
+  const emptyAt = workload
+    .flatMap((each) => (each.from === 'any' ? [each.start, knownEndOf(each)] : []))
+    .find((at) => at <= latestEndTimeMs(scenario) && !names.some((_, node) => isPresent(node, at, at)));
+  if (emptyAt !== undefined)
+    yield `the trace lists no vehicle at ${formatElapsed(emptyAt)}; the workload skips the messages that are due while no vehicle is present`;
 }
 
 /** Yields a note if nodes enter or leave a trace during the run, as cars do, because they keep running. */
