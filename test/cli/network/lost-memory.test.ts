@@ -5,7 +5,7 @@ import { makeTestDirectory } from '../../support/test-directory.js';
 import { run } from '../fake-io.js';
 
 const { write } = makeTestDirectory();
-write('outage.txt', '2000 n1 down\n3000 n1 up\n');
+write('outage.txt', 'time_ms node state\n2000 n1 down\n3000 n1 up\n');
 
 const ADVICE = /n1 lost messages in a restart; set "storage: true", or add "memory: kept"/;
 
