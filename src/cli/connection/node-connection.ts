@@ -96,7 +96,10 @@ export async function findPausedClockHint(flags: ConnectionFlags, items: string)
   try {
     const { network } = await server.networks.getNetwork(request);
     if (network?.speed !== 0 || (await server.networks.explain(request)).converged) return undefined;
-    return `no ${items} yet; the network's clock is paused and messages are undelivered, so run "peerster network run-until converged"`;
+    const { formatOptions } = await import('../../testbed/scenario/programs/commands.js');
+    const address = flags.address === DEFAULT_SERVER_ADDRESS ? undefined : flags.address;
+    const options = formatOptions({ address, network: flags.network });
+    return `no ${items} yet; the network's clock is paused and messages are undelivered, so run "peerster network run-until converged${options}"`;
   } catch (error) {
     if (error instanceof PeersterError) return undefined; // The list is valid even if the server refuses these calls.
     throw error;

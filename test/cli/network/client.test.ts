@@ -252,10 +252,12 @@ describe('network server commands', () => {
     async (command) => {
       await outputOf('create', '--topology', 'line', '--nodes', '2');
       await publish('hello', 'n1');
-      expect(await run(command, '--node', 'n2')).toEqual({
+      expect(await run(command, '--node', 'n2', '--network', 'net1')).toEqual({
         status: 0,
         stdout: '',
-        stderr: expect.stringMatching(/^no \w+ yet; .* run "peerster network run-until converged"\n$/),
+        stderr: expect.stringMatching(
+          /^no \w+ yet; .* run "peerster network run-until converged --address \S+ --network net1"\n$/,
+        ),
       });
       await outputOf('run-until', 'converged');
       expect(await run(command, '--node', 'n2')).toEqual({
