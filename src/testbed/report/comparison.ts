@@ -94,22 +94,24 @@ export function compareStrategies(strategies: readonly [StrategyRuns, ...Strateg
   );
 }
 
-/** Summarizes each strategy's values and marks the best. Medians that are equal after formatting count as a tie. */
+/**
+ * Summarizes each strategy's values and marks the best. Medians that are equal after formatting count as a tie. A strategy
+ * that delivers nothing does not compete, because it would win by sending no packets.
+ */
 function markBest(
   strategies: readonly StrategyRuns[],
   { number: name, isHigherBetter }: ComparisonMetric,
 ): readonly ComparedValue[] {
   const all = strategies.map(({ runs }) => metricDistribution(runs, name));
   const texts = all.map(({ median }) => formatMetric(name, median));
-  const best = formatMetric(
-    name,
-    Math[isHigherBetter ? 'max' : 'min'](...all.map(({ median }) => median).filter((median) => !Number.isNaN(median))),
-  );
+  const competes = strategies.map(({ runs }) => metricDistribution(runs, 'deliveryRatio').median !== 0);
+  const medians = all.map(({ median }) => median).filter((median, at) => competes[at] && !Number.isNaN(median));
+  const best = formatMetric(name, Math[isHigherBetter ? 'max' : 'min'](...medians));
   const isDecided = texts.some((text) => text !== best);
   return strategies.map(({ runs }, at) => ({
     distribution: all[at] as Distribution,
     text: formatMedian(runs, name),
-    isBest: isDecided && texts[at] === best,
+    isBest: isDecided && competes[at] === true && texts[at] === best,
   }));
 }
 

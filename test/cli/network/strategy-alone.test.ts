@@ -48,6 +48,11 @@ describe('anti-entropy with a custom strategy', { tags: ['slow'] }, () => {
     expect(io.stderr).not.toContain('in a browser');
   });
 
+  test('a strategy that delivers nothing wins no row of a comparison', async () => {
+    const { io } = await run('network', 'run', fileWith(''), '--compare', `tree,${EMPTY}`);
+    expect(io.stdout).toMatch(/^max packets per node +\d+ \* +0$/m);
+  });
+
   test('a sweep turns it off for all strategies, unless the sweep varies it', async () => {
     const [alone, varied] = [newDirectory(), newDirectory()];
     const sweep = (directory: string, ...flags: string[]) =>
