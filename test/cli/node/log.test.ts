@@ -229,6 +229,17 @@ describe('peerster log', () => {
         expect((await run('restore', backup, `${data}-new`)).status).toMatch(/chunks is missing or does not match/);
       });
 
+      test('log backup names a damaged entry in the data directory, where the user can delete it', async () => {
+        const node = await startNode(data);
+        await node.share('later', later);
+        await node.stop();
+        const entry = join(data, 'files', `${hash('sha256', 'later')}.json`);
+        writeFileSync(entry, '{');
+        expect((await run('backup', data, backup)).status).toContain(`${entry} is damaged; delete this entry`);
+        fs.rmSync(entry);
+        expect((await run('backup', data, backup)).status).toBe(0);
+      });
+
       test('log backup and log restore by root give the shared files to the owner of the target', async () => {
         await (await startNode(data)).share('later', later);
         const [copy, target] = [mkdtempSync(`${data}-`), mkdtempSync(`${data}-`)];
