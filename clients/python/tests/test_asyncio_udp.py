@@ -104,7 +104,7 @@ def test_lookups_find_nodes_localhost_and_numeric_addresses(network: Network) ->
         assert await find("n2") == await find(b"n2", "53") == await find(N2) == (N2, 53)
         assert await find("n2", family=AF_INET6) == ("2001:2::c612:2", 53)
         assert await find(None) == await find("localhost") == ("127.0.0.1", 53)
-        assert await find(None, flags=socket.AI_PASSIVE) == ("0.0.0.0", 53)
+        assert await find(None, flags=socket.AI_PASSIVE) == await find("") == ("0.0.0.0", 53)
         assert gethostbyname(socket.gethostname()) == socket.gethostbyname_ex(app.name)[2][0] == app.address
         assert socket.getfqdn() == app.name
         assert await asyncio.get_running_loop().getnameinfo((N2, 1)) == ("n2", "1")
@@ -118,6 +118,8 @@ def test_lookups_find_nodes_localhost_and_numeric_addresses(network: Network) ->
             socket.gethostbyaddr("198.18.0.9")
         with pytest.raises(socket.gaierror, match="sendto: 'n9'"):
             udp().sendto(b"", ("n9", 1))
+        with pytest.raises(TypeError, match="bind: invalid address"):
+            udp().bind((None, 1))
 
     run(network, main)
 

@@ -59,7 +59,8 @@ class Resolver:
             and not parse_address(host if isinstance(host, str) else host.decode())
         ):
             raise socket.gaierror(socket.EAI_NONAME, f"getaddrinfo: {host!r} is not a numeric address")
-        host = host or ("" if flags & socket.AI_PASSIVE else "localhost")
+        if host is None:
+            host = "" if flags & socket.AI_PASSIVE else "localhost"
         address = self.resolve("getaddrinfo", host, family)
         port = port.decode() if isinstance(port, bytes) else str(port or 0)
         number = int(port) if port.isdecimal() else socket.getservbyname(port)

@@ -214,7 +214,8 @@ class UdpSocket(socket.socket):
     detach = unsupported("detach of a UDP socket", "use the socket itself")
 
     def _resolve(self, call: str, address: Any) -> Endpoint:
-        if not (isinstance(address, tuple) and len(address) >= 2 and isinstance(address[1], int)):
+        has_port = isinstance(address, tuple) and len(address) >= 2 and isinstance(address[1], int)
+        if not (has_port and isinstance(address[0], str | bytes)):
             raise TypeError(f"{call}: invalid address {address!r}: must be a tuple of a host and an integer port")
         if not 0 <= address[1] <= 65_535:
             raise OverflowError(f"{call}: invalid port {address[1]}: must be between 0 and 65535")
