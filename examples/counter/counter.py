@@ -21,6 +21,6 @@ class Counter:
         self.app.node.send(str(count), topic="counter")
 
     def receive(self, message: peerster.Message) -> None:
-        if message.gap is None:
+        if message.text:
             key = (message.origin, message.epoch)
             self.counts[key] = max(self.counts.get(key, 0), int(message.text))

@@ -7,10 +7,11 @@ import subprocess
 import sys
 from itertools import islice
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from peerster import Node
+from peerster import EventLoop, MessageKind, Node
 
 pytestmark = pytest.mark.slow
 
@@ -121,6 +122,18 @@ def test_the_asyncio_example_finds_its_bug_and_passes_after_the_fix(project: pyt
 def test_a_healthy_network_hides_the_bug(project: pytest.Pytester) -> None:
     project.makepyfile(counter=BUGGY)
     project.runpytest_inprocess("-k", "healthy").assert_outcomes(passed=1)
+
+
+@pytest.mark.parametrize("source", [BUGGY, FIXED], ids=["buggy", "fixed"])
+def test_the_counter_starts_on_a_truncated_log(source: str) -> None:
+    module: dict[str, Any] = {}
+    exec(source, module)
+    with Node.start("a", cluster="c", flags=["--set=maxLogEntries=10"]) as node, EventLoop(node) as loop:
+        for count in range(1, 41):
+            node.send(str(count), topic="counter")
+        assert node.messages()[0].kind is MessageKind.TRUNCATED
+        counters = loop.start(module["Counter"])
+        loop.run_until(lambda: counters["a"].value >= 40)
 
 
 def test_the_member_example_detects_a_crash(project: pytest.Pytester) -> None:

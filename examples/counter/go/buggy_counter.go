@@ -32,7 +32,7 @@ func (c *BuggyCounter) increment(ctx context.Context) error {
 }
 
 func (c *BuggyCounter) receive(_ context.Context, message *pb.NodeMessage) error {
-	if message.Kind == peerster.MessageGap {
+	if message.GetText() == "" { // A gap, or the notice of a truncated log.
 		return nil
 	}
 	total, err := strconv.Atoi(message.GetText())

@@ -57,7 +57,7 @@ func (c *Counter) increment(ctx context.Context) error {
 }
 
 func (c *Counter) receive(_ context.Context, message *pb.NodeMessage) error {
-	if message.Kind == peerster.MessageGap {
+	if message.GetText() == "" { // A gap, or the notice of a truncated log.
 		return nil
 	}
 	count, err := strconv.Atoi(message.GetText())
