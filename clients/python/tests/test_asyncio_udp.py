@@ -159,7 +159,7 @@ def test_a_bound_address_selects_the_datagrams(network: Network) -> None:
                 udp("n1", 3)
             assert udp("192.0.2.1").getsockname()[0] == N2  # Stands for an address of the machine.
         for port in 1, 2:
-            udp().sendto(b"x", ("localhost" if app.name == "n1" else "n1", port))
+            udp().sendto(b"x", ("LocalHost" if app.name == "n1" else "n1", port))
         await asyncio.sleep(1)
         return [[sender for _, sender in drain(sock)] for sock in (loopback, own, wildcard)]
 
@@ -350,6 +350,7 @@ def test_a_socket_of_the_test_is_refused_unless_the_application_binds_or_adopts_
     [
         ("a blocking recvfrom", lambda sock: sock.setblocking(True) or sock.recvfrom(1)),
         ("select.select", lambda sock: select.select([sock], [], [], 0)),
+        ("select.poll", lambda sock: select.poll().register(sock)),
         ("SelectSelector.register", lambda sock: selectors.SelectSelector().register(sock, selectors.EVENT_READ)),
         ("sendto with 8,181 bytes", lambda sock: sock.sendto(bytes(8_181), ("n1", 1))),
         ("setsockopt with option 42", lambda sock: sock.setsockopt(IPPROTO_IP, 42, b"")),

@@ -66,6 +66,20 @@ def _register(host: Host, original: Any, selector: Any, fileobj: Any, *args: Any
     return original(selector, fileobj, *args, **options)
 
 
+class _Poll:
+    """Wraps the result of ``select.poll``, whose methods cannot be replaced."""
+
+    def __init__(self, host: Host, original: Any) -> None:
+        self._host, self._poll = host, original()
+
+    def register(self, file: Any, *args: Any) -> None:
+        _check_selection(self._host, "select.poll", file)
+        self._poll.register(file, *args)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._poll, name)
+
+
 def _look_up(name: str) -> Callable[..., Any]:
     return lambda host, _, /, *args, **options: getattr(host.resolver, name)(*args, **options)
 
@@ -80,6 +94,7 @@ FUNCTIONS: dict[Place, Callable[..., Any]] = {
     (_socket, "getaddrinfo"): _look_up("getaddrinfo"),  # Called by socket.getaddrinfo.
     **{(module, name): _look_up(name) for name in _LOOKUPS for module in (socket, _socket)},
     (select, "select"): _select,
+    **({(select, "poll"): _Poll} if hasattr(select, "poll") else {}),
 }
 with suppress(ImportError):  # Python cannot list the interfaces, so zeroconf, aioice and others use this package.
     import ifaddr

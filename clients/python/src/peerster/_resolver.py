@@ -40,7 +40,7 @@ class Resolver:
     def resolve(self, call: str, host: str | bytes, family: int = socket.AF_UNSPEC) -> Address:
         """Returns the address of a host. Raises ``gaierror``, which names the call, if the host is unknown."""
         host, is_ipv6 = host if isinstance(host, str) else host.decode(), family == socket.AF_INET6
-        if special := _SPECIAL_HOSTS.get(host):
+        if special := _SPECIAL_HOSTS.get(host.lower()):
             host = special[is_ipv6]
         elif host in self._directory.addresses or not parse_address(host):  # A node's name can look like an address.
             if name := self._directory.find_name(host):
