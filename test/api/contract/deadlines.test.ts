@@ -47,6 +47,7 @@ function listRequests(revision: string): Record<string, readonly JsonObject[]> {
     ReadFile: [FILE],
     CancelDownload: [FILE],
     DeleteFile: [FILE],
+    Shutdown: [{}, { brief: true }],
   };
 }
 
