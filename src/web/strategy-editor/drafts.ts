@@ -6,10 +6,10 @@
 
 import { listStoredKeys, readStored, removeStored, writeStored } from '../ui/browser.js';
 
-/** Number of the draft that the editor opens by default. */
 export const FIRST_DRAFT = 1;
 
 const KEY_PREFIX = 'peerster.strategy';
+const LAST_EDITED_KEY = 'peerster.lastEditedDraft';
 
 function keyOf(draft: number): string {
   return draft === FIRST_DRAFT ? KEY_PREFIX : `${KEY_PREFIX}.${draft}`;
@@ -29,6 +29,12 @@ export function listDrafts(): readonly number[] {
     .sort((a, b) => a - b);
 }
 
+/** Returns the number of the draft that was edited last or, if that draft is gone, of the first draft. */
+export function findDefaultDraft(): number {
+  const drafts = listDrafts();
+  return drafts.find((draft) => draft === readStored(LAST_EDITED_KEY)) ?? drafts[0] ?? FIRST_DRAFT;
+}
+
 /**
  * Saves an edit that changed the code from `before` to `after`, and returns the number of the draft that stores it.
  *
@@ -39,6 +45,7 @@ export function saveEdit(draft: number | undefined, before: string, after: strin
   const target =
     draft !== undefined && (readDraft(draft) ?? before) === before ? draft : (listDrafts().at(-1) ?? 0) + 1;
   writeStored(keyOf(target), after);
+  writeStored(LAST_EDITED_KEY, target);
   return target;
 }
 

@@ -4,7 +4,7 @@ import { effect, signal } from '@preact/signals';
 import { decodeReplay, encodeReplay } from '../network/replay.js';
 import { STRATEGY_FRAGMENT } from '../route.js';
 import { CHALLENGES, type Challenge } from './challenges.js';
-import { deleteDraft, FIRST_DRAFT, listDrafts, readDraft, saveEdit } from './drafts.js';
+import { deleteDraft, FIRST_DRAFT, findDefaultDraft, listDrafts, readDraft, saveEdit } from './drafts.js';
 import type { EvaluationOutcome, StrategyError } from './evaluate.js';
 import { evaluateInSandbox } from './sandbox.js';
 
@@ -29,9 +29,9 @@ interface Run {
 
 /** Holds a strategy and runs it. Changing the code or the challenge cancels a run that is in progress. */
 export class Workspace {
-  readonly source = signal(readDraft(FIRST_DRAFT) ?? DEFAULT_STRATEGY);
+  readonly source = signal(readDraft(findDefaultDraft()) ?? DEFAULT_STRATEGY);
   /** Number of the draft that the code belongs to. Undefined if the code came from a link and has not been edited. */
-  readonly draft = signal<number | undefined>(FIRST_DRAFT);
+  readonly draft = signal<number | undefined>(findDefaultDraft());
   /** Name of the selected challenge. */
   readonly goal = signal(CHALLENGES[0].name);
   readonly notice = signal<Notice | undefined>(undefined);
@@ -83,16 +83,16 @@ export class Workspace {
     this.updateUrl(draft);
   }
 
-  /** Deletes a draft and opens the first remaining draft. */
+  /** Deletes a draft and opens one of the remaining drafts. */
   discard(draft: number): void {
     deleteDraft(draft);
-    this.openDraft(listDrafts()[0] ?? FIRST_DRAFT);
+    this.openDraft(findDefaultDraft());
   }
 
   /** Opens the draft or the shared strategy in a URL fragment. Does not run the code. */
   async openFragment(fragment: string): Promise<void> {
     if (!fragment.includes('='))
-      return this.openDraft(Number(/\/([1-9]\d{0,8})$/.exec(fragment)?.[1] ?? listDrafts()[0] ?? FIRST_DRAFT));
+      return this.openDraft(Number(/\/([1-9]\d{0,8})$/.exec(fragment)?.[1] ?? findDefaultDraft()));
     try {
       const text = new TextDecoder().decode(await decodeReplay(fragment));
       if (location.hash !== fragment) return; // The user has edited the code or followed another link.
@@ -109,7 +109,7 @@ export class Workspace {
 
   /** Puts a draft in the URL, so that reloading the page opens the same code. */
   private updateUrl(draft: number): void {
-    const fragment = draft === FIRST_DRAFT ? STRATEGY_FRAGMENT : `${STRATEGY_FRAGMENT}/${draft}`;
+    const fragment = `${STRATEGY_FRAGMENT}/${draft}`;
     if (location.hash !== fragment) history.replaceState(null, '', fragment);
   }
 

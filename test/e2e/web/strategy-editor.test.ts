@@ -159,6 +159,30 @@ test('editing a shared strategy starts a new draft, and Undo cannot carry code f
   expect(await drafts.count()).toBe(0);
 });
 
+test('the editor opens the draft that was edited last, and a reload keeps the displayed draft', async ({
+  server,
+  page,
+}) => {
+  const editor = `${server.url}playground.html#strategy`;
+  const field = page.getByRole('textbox', { name: 'Strategy code' });
+  const reopen = async (): Promise<string> => {
+    await page.getByRole('link', { name: 'Lessons' }).click();
+    await page.getByRole('link', { name: 'Strategy editor' }).click();
+    return field.innerText();
+  };
+  await page.goto(editor);
+  await field.fill('// first');
+  await page.goto(editor + (await encodeReplay(Buffer.from('0// shared'), '=')));
+  await page.getByText('This code came from a link').waitFor();
+  await field.fill('// second');
+  await page.getByText('Saved as draft 2').waitFor();
+  expect(await reopen()).toBe('// second');
+  await page.getByRole('combobox', { name: 'Draft' }).selectOption('Draft 1');
+  await page.reload();
+  expect(await field.innerText()).toBe('// first');
+  expect(await reopen()).toBe('// second');
+});
+
 test('a keystroke in an older tab keeps the code that a newer tab has saved', async ({ server, page: older }) => {
   const newer = await older.context().newPage();
   for (const page of [older, newer]) await page.goto(`${server.url}playground.html#strategy`);
