@@ -5,6 +5,7 @@ import { type Client, Code, ConnectError, createClient, type Transport } from '@
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { type NetworkLink, type NetworkNode, NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
+import { omitApiNames } from './api-names.js';
 
 /** Identifies a node within a network. For a standalone node, callers pass undefined instead of a `NodeRef`. */
 export interface NodeRef {
@@ -123,7 +124,9 @@ export function describeError(error: unknown): string {
   const { rawMessage, code } = ConnectError.from(error);
   if (code === Code.Unauthenticated && rawMessage.includes('bearer token'))
     return `${rawMessage.split(';', 1)[0]}. To log in, open ${location.origin}${location.pathname}?token=TOKEN with a valid token`;
-  return isConnectionError(error) && code !== Code.Unavailable ? noResponseError().rawMessage : rawMessage;
+  return isConnectionError(error) && code !== Code.Unavailable
+    ? noResponseError().rawMessage
+    : omitApiNames(rawMessage);
 }
 
 /** Reports whether an error indicates a connection failure, in which case a retry may succeed. */
