@@ -7,10 +7,11 @@ import { readAll } from '../../clients/typescript/src/values.js';
 import type { Network } from '../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api, describeError, isConnectionError, isPermanentError } from './api/api.js';
 import { Header } from './header.js';
+import { isLockedByLesson } from './lessons/attempts.js';
 import { INTRO_LESSON } from './lessons/introduction.js';
 import { LessonList } from './lessons/lesson-list.js';
+import { LessonNode } from './lessons/lesson-node.js';
 import { lessonNetworkName, openLesson, parseLessonName, randomSeed } from './lessons/lessons.js';
-import { isLockedByLesson } from './lessons/locks.js';
 import { NetworkList } from './network/network-list.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
@@ -74,6 +75,12 @@ function Content({
   if (server.kind === 'node') return <NodeView api={api} name={undefined} />;
   if (network !== undefined && node !== undefined) {
     const view = <NodeView api={api} name={{ network, node }} isLocked={() => isLockedByLesson(network)} />;
+    if (parseLessonName(network) !== undefined)
+      return (
+        <LessonNode api={api} network={network}>
+          {view}
+        </LessonNode>
+      );
     return instance === undefined ? (
       view
     ) : (

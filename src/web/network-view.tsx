@@ -4,9 +4,10 @@
 import { useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from './api/api.js';
+import { resumeLesson } from './lessons/attempts.js';
 import { LessonCard } from './lessons/lesson-card.js';
 import { adaptClicksToLesson } from './lessons/lesson-clicks.js';
-import { type Lesson, LessonRunner } from './lessons/lesson-runner.js';
+import type { Lesson } from './lessons/lesson-runner.js';
 import { Caption, InterimVerdict, Notice, RunFacts, Verdict } from './network/caption.js';
 import { handleLinkClick, handleNodeClick } from './network/commands.js';
 import { findCuts } from './network/connectivity.js';
@@ -36,7 +37,11 @@ interface NetworkViewProps {
 export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   const replacements = useSignal(0);
   const session = useMemo(() => new NetworkSession(api, name), [api, name, replacements.value]);
-  const runner = useMemo(() => lesson && new LessonRunner(lesson, session), [lesson, session]);
+  const isLoaded = session.isLoaded.value;
+  const runner = useMemo(
+    () => (lesson && isLoaded ? resumeLesson(lesson, session) : undefined),
+    [lesson, session, isLoaded],
+  );
   useEffect(
     () =>
       session.watcher.state.subscribe(({ kind }) => {
@@ -48,7 +53,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   useEffect(() => () => session.close(), [session]);
   useTitle(lesson?.title ?? name);
   useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
-  if (!session.isLoaded.value) return <ConnectionPlaceholder of={session.watcher} what="the network" />;
+  if (!isLoaded) return <ConnectionPlaceholder of={session.watcher} what="the network" />;
   const isStale = session.watcher.state.value.kind !== 'live';
   const handlers = createClickHandlers(session);
   const isLocked = runner?.isLocked === true;

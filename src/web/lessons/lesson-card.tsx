@@ -9,9 +9,7 @@ import { Badge, Callout } from '../ui/components.js';
 import { CommandButton } from '../ui/controls.js';
 import type { Lesson, LessonRunner, TrialResult } from './lesson-runner.js';
 import { LESSONS, lessonNetworkName, randomSeed } from './lessons.js';
-import { recordLock } from './locks.js';
 import { markAlteredCopies, showNextAlteredRumor } from './lying-node.js';
-import { recordProgress } from './progress.js';
 
 /** Displays the caption, answer buttons and trial results for the current step of a lesson. */
 export function LessonCard({ runner, session }: { readonly runner: LessonRunner; readonly session: NetworkSession }) {
@@ -28,16 +26,12 @@ export function LessonCard({ runner, session }: { readonly runner: LessonRunner;
   useEffect(() => void runner.start().catch(() => {}), [runner, model.info.value]);
   useEffect(() => void (session.mentionedWords.value = `${caption} ${text}`.split(/\W+/)), [session, caption, text]);
   useAlteredCopies(runner, session);
-  useLayoutEffect(() => recordLock(session.name, runner.isLocked), [session, runner.isLocked]);
   const card = useRef<HTMLElement>(null);
   const hadFocus = card.current?.contains(document.activeElement) === true;
   // The button of an answer disappears with its step, and the browser would move the focus to the top of the page.
   useLayoutEffect(() => {
     if (hadFocus && document.activeElement === document.body) card.current?.focus({ preventScroll: true });
   });
-  useEffect(() => {
-    if (step !== lesson.steps[0]) recordProgress(lesson, isFinished ? 'completed' : 'started');
-  }, [isFinished, lesson, step]);
   return (
     <section class="caption lesson-card" aria-label={lesson.title} ref={card} tabIndex={-1}>
       {isFinished ? (

@@ -19,9 +19,10 @@ import type { Api } from '../api/api.js';
 import { linkTo } from '../route.js';
 import { Badge, Page } from '../ui/components.js';
 import { useTitle } from '../ui/hooks.js';
+import { findLatestNetwork } from './attempts.js';
 import { INTRO_LESSON } from './introduction.js';
 import type { Lesson } from './lesson-runner.js';
-import { LESSONS, lessonNetworkName } from './lessons.js';
+import { LESSONS } from './lessons.js';
 import { progressOf } from './progress.js';
 
 /** Icons by lesson ID. A lesson that is not listed gets a generic icon. */
@@ -59,7 +60,7 @@ export function LessonList({ api }: { readonly api: Api }) {
             kind={number === 0 ? 'Introduction' : `Lesson ${number}`}
             title={lesson.title}
             summary={lesson.summary}
-            href={linkTo(lessonNetworkName(lesson))}
+            href={linkTo(findLatestNetwork(lesson))}
           >
             <ProgressBadge lesson={lesson} />
           </Entry>

@@ -69,7 +69,7 @@ type LessonSession = Pick<
 
 /** The conclusion of a step, compared with the user's answer. */
 interface Feedback {
-  /** The user's answer. Undefined if the question was answered before a reload or in another tab. */
+  /** The user's answer. Undefined if the question was answered in another tab or browser. */
   readonly answer: string | undefined;
   readonly isRight: boolean;
   readonly text: string;
@@ -84,6 +84,14 @@ export interface TrialResult {
   readonly reached: number;
   readonly nodes: number;
   readonly packetCount: number;
+}
+
+/** The part of a lesson's state that cannot be derived from its network. See `LessonRunner` for the fields. */
+export interface LessonState {
+  readonly stepIndex: number;
+  readonly choice: string | undefined;
+  readonly feedback: Feedback | undefined;
+  readonly results: readonly TrialResult[];
 }
 
 /** Tracks the user's progress through a lesson. Steps advance based on the state of the network, not on timers. */
@@ -104,6 +112,18 @@ export class LessonRunner {
     readonly lesson: Lesson,
     readonly session: LessonSession,
   ) {}
+
+  get state(): LessonState {
+    const { stepIndex, choice, feedback, results } = this;
+    return { stepIndex: stepIndex.value, choice: choice.value, feedback: feedback.value, results: results.value };
+  }
+
+  restore({ stepIndex, choice, feedback, results }: LessonState): void {
+    this.stepIndex.value = stepIndex;
+    this.choice.value = choice;
+    this.feedback.value = feedback;
+    this.results.value = results;
+  }
 
   get seed(): number {
     return Number(this.model.info.value?.seed);

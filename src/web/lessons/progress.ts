@@ -25,6 +25,6 @@ export function progressOf({ id }: Lesson): Progress | undefined {
 /** Records progress in a lesson. A completed lesson stays completed if the user repeats it. */
 export function recordProgress(lesson: Lesson, progress: Progress): void {
   // Another tab may have recorded progress since this page was loaded.
-  const known = { ...progressById.value, ...parseProgress(readStored(STORAGE_KEY)) };
+  const known = { ...progressById.peek(), ...parseProgress(readStored(STORAGE_KEY)) };
   progressById.value = known[lesson.id] === 'completed' ? known : { ...known, [lesson.id]: progress };
 }
