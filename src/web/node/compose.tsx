@@ -101,6 +101,7 @@ export function OutgoingRow({
         <>
           <p class="failure" role="alert">
             {asSentence(problem)}
+            {outbox.holdsBack(message) && ' Later messages wait until you retry or discard this one.'}
           </p>
           <p class="buttons">
             <button type="button" class="small" onClick={() => outbox.retry(message)}>

@@ -85,18 +85,21 @@ interface ConversationItemProps {
   readonly onSelect: (partner: string | undefined) => void;
 }
 
-function ConversationItem({ session: { inbox, outbox }, partner, onSelect }: ConversationItemProps) {
+function ConversationItem({ session, partner, onSelect }: ConversationItemProps) {
+  const { inbox, outbox } = session;
   void inbox.changes.version.value;
   const unread = inbox.unreadWith(partner);
   const hasFailure = outbox.messages.value.some(
     ({ state, destination }) => state === 'failed' && destination === (partner ?? ''),
   );
+  const isOverdue = partner !== undefined && session.overduePartners.includes(partner);
+  const problem = hasFailure ? 'a message has failed' : isOverdue && 'messages are not acknowledged';
   return (
     <li>
       <button type="button" aria-current={inbox.selectedPartner.value === partner} onClick={() => onSelect(partner)}>
-        {hasFailure ? <CircleAlert class="failure" /> : partner === undefined ? <MessagesSquare /> : <User />}
+        {problem ? <CircleAlert class="failure" /> : partner === undefined ? <MessagesSquare /> : <User />}
         <bdi>{partner ?? 'Everyone'}</bdi>
-        {hasFailure && <span class="visually-hidden">(a message has failed)</span>}
+        {problem && <span class="visually-hidden">({problem})</span>}
         {unread > 0 && (
           <b class="unread">
             {unread > 99 ? '99+' : unread}

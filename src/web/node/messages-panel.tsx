@@ -18,7 +18,7 @@ import { OriginFormatter, originOf } from '../../text/origin.js';
 import { formatPayload } from '../../text/payload.js';
 import { isPageVisible } from '../route.js';
 import { Badge, Callout, EmptyState } from '../ui/components.js';
-import { CommandButton, CommandError, SearchField, useCommand } from '../ui/controls.js';
+import { CommandButton, CommandError, ConfirmButton, SearchField, useCommand } from '../ui/controls.js';
 import { useScrollAnchor } from '../ui/hooks.js';
 import type { DeliveryState } from '../ui/outbox.js';
 import { formatMessageId, formatTimestamp } from '../ui/text.js';
@@ -51,6 +51,9 @@ export function MessagesPanel({ session, status }: PanelProps) {
         session={session}
         conversation={displayed}
       />
+      {partner !== undefined && session.overduePartners.includes(partner) && (
+        <OverdueNotice session={session} partner={partner} />
+      )}
       {session.canWrite ? (
         <MessageForm key={partner ?? ''} session={session} conversation={conversation} hasTopics={hasTopics} />
       ) : (
@@ -61,6 +64,28 @@ export function MessagesPanel({ session, status }: PanelProps) {
         </p>
       )}
     </section>
+  );
+}
+
+function OverdueNotice({ session, partner }: { readonly session: NodeSession; readonly partner: string }) {
+  const giveUp = async (): Promise<void> => {
+    await session.client.giveUpMessages({ destination: partner });
+    await session.refresh();
+  };
+  return (
+    <Callout tone="warn">
+      This node keeps sending the messages that <bdi>{partner}</bdi> has not acknowledged.{' '}
+      {session.canWrite && (
+        <ConfirmButton
+          class="small"
+          question="Give them up? They may never arrive."
+          confirmLabel="Give up"
+          onCommand={giveUp}
+        >
+          Give up
+        </ConfirmButton>
+      )}
+    </Callout>
   );
 }
 
@@ -114,14 +139,17 @@ interface MessageListProps {
   readonly conversation: Conversation;
 }
 
-/** Scrollable message history that starts at the newest messages and loads older messages as the user scrolls up. */
+/** Scrollable message history that starts at the newest messages and loads more messages as the user scrolls. */
 function MessageList({ session, conversation }: MessageListProps) {
   const { inbox, outbox } = session;
   void [inbox.changes.version.value, outbox.messages.value];
   const { ref, onScroll, toEnd } = useScrollAnchor<HTMLDivElement>(
     useCallback((isAtEnd) => inbox.setAtEnd(conversation, isAtEnd), [conversation, inbox]),
+    useCallback(() => conversation.isBehind, [conversation]),
   );
-  const { isAtEnd, isBehind, unread, messages } = conversation;
+  const { isAtEnd, isBehind, messages } = conversation;
+  // The context of a search result is a part of the whole conversation, and shares its read marker.
+  const whole = conversation.focus === undefined ? conversation : inbox.conversationWith(conversation.partner);
   // The list opens at a search result or else at its end, to which it returns after `Inbox.showNewest`.
   useLayoutEffect(() => {
     const [list, row] = [ref.current, ref.current?.querySelector('[aria-current]')];
@@ -133,7 +161,7 @@ function MessageList({ session, conversation }: MessageListProps) {
   useLayoutEffect(() => (isAtEnd ? toEnd() : undefined));
   const isVisible = isPageVisible.value;
   useEffect(() => {
-    if (isVisible && conversation.isAtEnd) inbox.markRead(conversation);
+    if (isVisible && conversation.isAtEnd) inbox.markRead(whole);
   });
   return (
     <div class="history">
@@ -141,17 +169,30 @@ function MessageList({ session, conversation }: MessageListProps) {
       {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex */}
       <div class="scroll" ref={ref} onScroll={onScroll} tabIndex={0} role="log" aria-live="off" aria-label="Messages">
         {conversation.hasEarlier && (
-          <EarlierMessages key={String(messages[0]?.offset)} session={session} conversation={conversation} />
+          <MoreMessages
+            key={`before ${messages[0]?.offset}`}
+            session={session}
+            conversation={conversation}
+            side="earlier"
+          />
         )}
         {!conversation.hasEarlier && conversation.isTruncated && (
           <Callout title="Older messages have been deleted.">The node's log has reached its retention limit.</Callout>
         )}
         <Messages session={session} conversation={conversation} />
+        {isBehind && (
+          <MoreMessages
+            key={`after ${messages.at(-1)?.offset}`}
+            session={session}
+            conversation={conversation}
+            side="later"
+          />
+        )}
       </div>
       <Announcement newest={messages.at(-1)} />
       {(!isAtEnd || isBehind) && (
         <button type="button" class="newest" onClick={() => inbox.showNewest()}>
-          {unread > 0 ? `${unread} new` : 'Jump to latest'} ↓
+          {whole.unread > 0 ? `${whole.unread} new` : 'Jump to latest'} ↓
         </button>
       )}
     </div>
@@ -239,16 +280,24 @@ function formatLabel(message: NodeMessage, origins: OriginFormatter): string {
 }
 
 /**
- * Button that loads earlier messages when it is clicked or scrolled into view. Its key must change with the first
- * cached message, so that a new button checks whether it is still in view.
+ * Button that loads earlier or later messages when it is clicked or scrolled into view. Its key must change with the
+ * adjacent message, so that a new button checks whether it is still in view.
  */
-function EarlierMessages({ session: { client, inbox }, conversation }: MessageListProps) {
+function MoreMessages({
+  session: { client, inbox },
+  conversation,
+  side,
+}: MessageListProps & { readonly side: 'earlier' | 'later' }) {
   const command = useCommand();
   const button = useRef<HTMLButtonElement>(null);
   const { current: removed } = useRef(new AbortController());
   const read = useCallback(
-    () => void command.run(() => conversation.readEarlier(client, removed.signal).then(() => inbox.changes.notify())),
-    [command, client, inbox, conversation, removed],
+    () =>
+      void command.run(async () => {
+        await conversation[side === 'earlier' ? 'readEarlier' : 'readLater'](client, removed.signal);
+        inbox.changes.notify();
+      }),
+    [command, client, inbox, conversation, side, removed],
   );
   useEffect(() => {
     const observer = new IntersectionObserver(([entry]) => entry?.isIntersecting === true && read());
@@ -261,8 +310,8 @@ function EarlierMessages({ session: { client, inbox }, conversation }: MessageLi
   const isSearching = command.isRunning.value && conversation.filter.textContains !== '';
   return (
     <>
-      <button type="button" ref={button} class="earlier" onClick={read} disabled={command.isRunning.value}>
-        {isSearching ? 'Searching…' : 'Load earlier messages'}
+      <button type="button" ref={button} class="more-messages" onClick={read} disabled={command.isRunning.value}>
+        {isSearching ? 'Searching…' : `Load ${side} messages`}
       </button>
       <CommandError of={command} />
     </>

@@ -1,7 +1,7 @@
 // State for the chat interface of the node view.
 //
 // `Inbox` groups a node's messages into conversations. Each `Conversation` caches a contiguous window of its messages
-// and loads older pages on demand. `ReadMarkerStore` persists the read positions in local storage, and `MessageWatcher`
+// and loads adjacent pages on demand. `ReadMarkerStore` persists the read positions in local storage, and `MessageWatcher`
 // streams new messages with WatchRumors.
 
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
@@ -15,13 +15,17 @@ import {
   type NodeService,
   type WatchRumorsResponse,
 } from '../../gen/web/peerster/v1/node_pb.js';
-import { type ConnectionState, describeError, isPermanentError, noResponseError } from '../api/api.js';
-import { ChangeSignal, type ReleaseSlot, readStored, wait, writeStored } from '../ui/browser.js';
+import {
+  type ConnectionState,
+  describeError,
+  isConnectionError,
+  isPermanentError,
+  noResponseError,
+} from '../api/api.js';
+import { ChangeSignal, type ReleaseSlot, readStored, storedSignal, wait, writeStored } from '../ui/browser.js';
 
-/**
- * Number of private messages to load initially, across all conversations. Older messages are loaded per conversation.
- */
-const INITIAL_PRIVATE_MESSAGE_COUNT = 1_000;
+/** Lists the private messages of all conversations. The inbox caches the first page, and loads the rest per conversation. */
+const PRIVATE_LISTING = { newestFirst: true, pageSize: 1_000, filter: { kind: MessageKind.PRIVATE } };
 
 type LogReader = Pick<Client<typeof NodeService>, 'getNode' | 'listMessages'>;
 
@@ -45,15 +49,23 @@ export class Inbox {
     return filter.topic === '' && filter.textContains === '' ? undefined : new Conversation(partner, this, filter);
   });
   /** The topic in the compose form. */
-  readonly draftTopic = signal('');
+  readonly draftTopic: Signal<string>;
   /** Name of the node, or an empty string until the node has responded. */
   ownName = '';
   private readonly byPartner = new Map<string | undefined, Conversation>();
+  /** The drafts that survive a reload, by partner. The empty string stands for the public conversation. */
+  private readonly savedDrafts: Signal<readonly (readonly [partner: string, text: string])[]>;
   /** The stored read positions, or undefined until they are loaded. No message counts as unread before then. */
   private readMarkers: ReadMarkerStore | undefined;
 
-  /** @param key Identifies the node in local storage, where the read markers are persisted. */
+  /** @param key Identifies the node in the browser's storage, where the read markers and the drafts are persisted. */
   constructor(private readonly key: string) {
+    const restore = <T>(name: string, empty: T): Signal<T> =>
+      storedSignal(`peerster.${name}:${key}`, (stored) => (stored ?? empty) as T, 'sessionStorage');
+    this.draftTopic = restore('draft-topic', '');
+    this.savedDrafts = restore<[string, string][]>('drafts', []);
+    for (const [partner, text] of this.savedDrafts.peek())
+      this.conversationWith(partner || undefined).draft.value = text;
     this.selectedPartner.subscribe(() => void (this.search.value = ''));
     for (const each of [this.selectedPartner, this.topic, this.search])
       each.subscribe(() => void (this.context.value = undefined));
@@ -101,7 +113,9 @@ export class Inbox {
   async showInContext(result: NodeMessage, client: LogReader): Promise<void> {
     const { displayed } = this;
     const context = new Conversation(displayed.partner, this, { ...displayed.filter, textContains: '' }, result);
-    await context.readLater(client, result);
+    await context.readLater(client);
+    // The context has not received the messages that arrived during the request.
+    context.isBehind = true;
     if (this.displayed !== displayed) return;
     this.search.value = '';
     this.context.value = context;
@@ -122,6 +136,10 @@ export class Inbox {
     if (known !== undefined) return known;
     const conversation = new Conversation(partner, this);
     this.byPartner.set(partner, conversation);
+    conversation.draft.subscribe((text) => {
+      const others = this.savedDrafts.peek().filter(([name]) => name !== (partner ?? ''));
+      this.savedDrafts.value = text === '' ? others : [...others, [partner ?? '', text]];
+    });
     return conversation;
   }
 
@@ -140,9 +158,10 @@ export class Inbox {
     this.filtered.value?.clear();
     const publicConversation = this.conversationWith(undefined);
     const next = await publicConversation.readEarlier(client, signal);
-    await this.readPrivate(client, signal);
+    const olderPrivate = await this.readPrivate(client, signal);
     this.loadReadMarkers(incarnation);
     this.changes.notify();
+    void this.findUnread(client, olderPrivate, signal);
     return next;
   }
 
@@ -150,9 +169,8 @@ export class Inbox {
   onNew(messages: readonly NodeMessage[]): void {
     const filtered = this.filtered.value;
     for (const message of messages) {
-      const partner = this.partnerOf(message);
-      this.conversationWith(partner).onNew(message);
-      if (filtered !== undefined && filtered.partner === partner && filtered.matches(message)) filtered.onNew(message);
+      this.conversationWith(partnerOf(message, this)).onNew(message);
+      if (filtered?.matches(message) === true) filtered.onNew(message);
     }
     this.changes.notify();
   }
@@ -173,18 +191,37 @@ export class Inbox {
     this.changes.notify();
   }
 
-  private async readPrivate(client: LogReader, signal: AbortSignal): Promise<void> {
-    const request = {
-      newestFirst: true,
-      pageSize: INITIAL_PRIVATE_MESSAGE_COUNT,
-      filter: { kind: MessageKind.PRIVATE },
-    };
-    const { messages, nextPageToken, truncated = false } = await client.listMessages(request, { signal });
-    for (const message of messages.toReversed()) this.conversationWith(this.partnerOf(message)).merge([message]);
+  /** Loads the newest private messages, and returns the token of the next page. */
+  private async readPrivate(client: LogReader, signal: AbortSignal): Promise<string> {
+    const { messages, nextPageToken, truncated = false } = await client.listMessages(PRIVATE_LISTING, { signal });
+    for (const message of messages.toReversed()) this.conversationWith(partnerOf(message, this)).merge([message]);
     for (const { partner } of this.privateConversations) {
       const conversation = this.conversationWith(partner);
       conversation.hasEarlier = nextPageToken !== '';
       conversation.isTruncated = truncated;
+    }
+    return nextPageToken;
+  }
+
+  /**
+   * Loads the conversations that have older private messages, so that a busy partner cannot hide the unread messages of
+   * another. This runs in the background, because the node has no list of its conversations and the log can be long.
+   */
+  private async findUnread(client: LogReader, pageToken: string, signal: AbortSignal): Promise<void> {
+    while (pageToken !== '') {
+      try {
+        const page = await client.listMessages({ ...PRIVATE_LISTING, pageToken }, { signal });
+        for (const conversation of new Set(page.messages.map((each) => this.conversationWith(partnerOf(each, this))))) {
+          if (!conversation.mayHaveEarlierUnread) continue;
+          await conversation.readEarlier(client, signal);
+          this.changes.notify();
+        }
+        pageToken = page.nextPageToken;
+      } catch (error) {
+        // The watcher reports errors, and opens the inbox again if the log was reset.
+        if (!isConnectionError(error)) return;
+        await wait(RETRY_DELAY_MS);
+      }
     }
   }
 
@@ -195,14 +232,18 @@ export class Inbox {
     this.readMarkers = new ReadMarkerStore(this.key, incarnation);
     const seen =
       this.readMarkers.read() ?? new Map([['', (this.conversationWith(undefined).messages.at(-1)?.offset ?? 0n) + 1n]]);
-    for (const [partner, conversation] of this.byPartner) conversation.readMarker = seen.get(partner ?? '') ?? 0n;
+    for (const conversation of this.byPartner.values()) conversation.readMarker = 0n;
+    for (const [partner, offset] of seen) this.conversationWith(partner || undefined).readMarker = offset;
   }
+}
 
-  /** Returns the other party of a private message, or undefined for a public message. */
-  private partnerOf({ kind, origin, destination }: NodeMessage): string | undefined {
-    if (kind !== MessageKind.PRIVATE) return undefined;
-    return origin === this.ownName ? destination : origin;
-  }
+/** Returns the other party of a private message, or undefined for a public message. */
+function partnerOf(
+  { kind, origin, destination }: NodeMessage,
+  { ownName }: Pick<Inbox, 'ownName'>,
+): string | undefined {
+  if (kind !== MessageKind.PRIVATE) return undefined;
+  return origin === ownName ? destination : origin;
 }
 
 /**
@@ -222,12 +263,14 @@ export class Conversation {
   isTruncated = false;
   /** Whether the list is scrolled to the end, in which case new messages are visible as they arrive. */
   isAtEnd = true;
-  /** Whether newer messages were skipped because the cache filled up while the user was reading older messages. */
+  /** Whether the node may have messages newer than the last cached message. New messages are then skipped. */
   isBehind = false;
   /** Offset just past the last message that the user has read. */
   readMarker = 0n;
   /** Number of unread messages among those that were skipped. */
   private skippedUnreadCount = 0;
+  /** Offset of the newest message that was skipped. */
+  private skippedOffset = 0n;
   private list: NodeMessage[] = [];
   private nextPage = '';
 
@@ -241,7 +284,12 @@ export class Conversation {
     private readonly owner: { readonly ownName: string },
     readonly filter: Pick<MessageFilter, 'topic' | 'textContains'> = { topic: '', textContains: '' },
     readonly focus?: NodeMessage,
-  ) {}
+  ) {
+    if (focus === undefined) return;
+    this.list = [focus];
+    this.nextPage = focus.resumeToken;
+    this.isAtEnd = false;
+  }
 
   /** The cached messages, oldest first and without gaps. */
   get messages(): readonly NodeMessage[] {
@@ -259,9 +307,15 @@ export class Conversation {
     return count;
   }
 
-  /** Applies the filter as the node does. A gap matches, because the content of the skipped messages is unknown. */
-  matches({ kind, topic, text }: NodeMessage): boolean {
-    const { filter } = this;
+  /** Whether the unread messages may begin before the cache. A full page is enough for the displayed count, "99+". */
+  get mayHaveEarlierUnread(): boolean {
+    return this.hasEarlier && this.unread === this.list.length && this.list.length < PAGE_SIZE;
+  }
+
+  /** Reports whether a message belongs here. A gap matches any filter, because the content of its messages is unknown. */
+  matches(message: NodeMessage): boolean {
+    const [{ filter }, { kind, topic, text }] = [this, message];
+    if (partnerOf(message, this.owner) !== this.partner) return false;
     if (kind === MessageKind.GAP) return true;
     return (filter.topic === '' || topic === filter.topic) && foldText(text).includes(foldText(filter.textContains));
   }
@@ -278,6 +332,7 @@ export class Conversation {
   onNew(message: NodeMessage): void {
     if (this.isBehind || (!this.isAtEnd && this.list.length >= MAX_CACHED_MESSAGES)) {
       this.isBehind = true;
+      this.skippedOffset = message.offset;
       const isOwn = message.origin === this.owner.ownName;
       this.skippedUnreadCount = isOwn ? 0 : this.skippedUnreadCount + 1;
       if (isOwn) this.readMarker = message.offset + 1n;
@@ -317,7 +372,8 @@ export class Conversation {
       // The cache was cleared or trimmed during the request. Discard this page, because the messages between the page
       // and the cached messages could be missing.
       if (this.list !== list) return end;
-      this.merge(this.partner === undefined ? messages.filter(({ kind }) => kind !== MessageKind.PRIVATE) : messages);
+      // A listing without a conversation includes the private messages, and so does a listing with the node's own name.
+      this.merge(messages.filter((message) => this.matches(message)));
       this.nextPage = nextPageToken;
       this.isTruncated = truncated;
       this.hasEarlier = nextPageToken !== '';
@@ -325,15 +381,23 @@ export class Conversation {
     return end;
   }
 
-  /** Fills the empty cache with a message and one page of later messages. `readEarlier` continues from that message. */
-  async readLater(client: LogReader, first: NodeMessage): Promise<void> {
+  /** Loads messages newer than the last cached message. After the last page, new messages are added again. */
+  async readLater(client: LogReader, signal?: AbortSignal): Promise<void> {
+    const { list } = this;
+    const last = list.at(-1) as NodeMessage;
     const filter = { conversation: this.partner ?? '', ...this.filter };
-    const { messages } = await client.listMessages({ pageSize: PAGE_SIZE, pageToken: first.resumeToken, filter });
-    this.list = [first, ...messages.filter(({ kind }) => this.partner !== undefined || kind !== MessageKind.PRIVATE)];
-    this.nextPage = first.resumeToken;
-    this.isAtEnd = false;
-    // Messages may have arrived during the request, so appending further ones could leave a gap.
-    this.isBehind = true;
+    let pageToken = last.resumeToken;
+    do {
+      const page = await client.listMessages({ pageSize: PAGE_SIZE, pageToken, filter }, signal && { signal });
+      if (this.list !== list) return;
+      const later = page.messages.filter((message) => this.matches(message));
+      this.merge(later);
+      const unread = later.filter(({ offset }) => offset >= this.readMarker);
+      this.skippedUnreadCount = Math.max(0, this.skippedUnreadCount - unread.length);
+      pageToken = page.nextPageToken;
+    } while (pageToken !== '' && list.at(-1) === last);
+    // The watch can skip a message while the last page is on its way.
+    this.isBehind = pageToken !== '' || (list.at(-1) as NodeMessage).offset < this.skippedOffset;
   }
 
   /** Discards the cached messages but keeps the draft. */
@@ -343,6 +407,7 @@ export class Conversation {
     this.hasEarlier = true;
     this.isBehind = false;
     this.skippedUnreadCount = 0;
+    this.skippedOffset = 0n;
   }
 }
 

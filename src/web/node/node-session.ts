@@ -2,7 +2,7 @@
 
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { computed, signal } from '@preact/signals';
-import type { NodeMessage, NodeService, Peer } from '../../gen/web/peerster/v1/node_pb.js';
+import { type NodeMessage, type NodeService, type Peer, SendStatus } from '../../gen/web/peerster/v1/node_pb.js';
 import {
   type Api,
   type ConnectionState,
@@ -16,7 +16,7 @@ import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, type FileSearch, Uploads } from './files.js';
 import { Inbox, MessageWatcher } from './messages.js';
 import { SendStatuses } from './send-statuses.js';
-import { type NodeStatus, readStatus, runOf } from './status.js';
+import { isOverdue, type NodeStatus, readStatus, runOf } from './status.js';
 import { TrackingOutbox } from './tracking-outbox.js';
 
 /** The properties of a panel in the node view. */
@@ -29,6 +29,8 @@ export interface PanelProps {
 const STALE_AFTER_MS = 3_000;
 /** Time after which an unanswered status request is canceled so that polling can continue, in milliseconds. */
 const STATUS_TIMEOUT_MS = 30_000;
+/** Maximum number of conversations with pending messages to follow in the background. Each costs a call per refresh. */
+const MAX_FOLLOWED_CONVERSATIONS = 20;
 
 /** An open node in the web UI, consisting of its inbox, its outbox, its file transfers and the connection to the node. */
 export class NodeSession {
@@ -107,6 +109,21 @@ export class NodeSession {
     return this.state.value.kind !== 'live';
   }
 
+  /** The partners that have left a private message of this node unacknowledged for long. */
+  get overduePartners(): readonly string[] {
+    const info = this.status.value?.info;
+    void this.inbox.changes.version.value;
+    const isWaiting = (message: NodeMessage): boolean =>
+      this.sendStatuses.get(message) === SendStatus.PENDING &&
+      info !== undefined &&
+      isOverdue(message.acceptTime, info);
+    return this.pendingPartners.filter((partner) => this.inbox.conversationWith(partner).messages.some(isWaiting));
+  }
+
+  private get pendingPartners(): readonly string[] {
+    return this.status.value?.info.unconfirmedPrivateMessages?.destinations ?? [];
+  }
+
   /** Takes a new snapshot of the node. Marks the previous snapshot as stale if the request fails or is slow. */
   async refresh(signal = this.stop.signal): Promise<void> {
     // A frozen node keeps its connections open, so only a timer can detect that it has stopped responding.
@@ -116,7 +133,11 @@ export class NodeSession {
       const { client, inbox } = this;
       const ended = AbortSignal.any([signal, timeout]);
       this.setStatus(await readStatus(client, this.status.peek(), ended));
-      if (await this.sendStatuses.refresh(client, inbox.displayed, inbox.ownName, ended)) inbox.changes.notify();
+      const pending = this.pendingPartners
+        .slice(0, MAX_FOLLOWED_CONVERSATIONS)
+        .map((name) => inbox.conversationWith(name));
+      for (const conversation of new Set([inbox.displayed, ...pending]))
+        if (await this.sendStatuses.refresh(client, conversation, inbox.ownName, ended)) inbox.changes.notify();
     } catch (error) {
       const failure = timeout.aborted ? noResponseError() : error;
       this.refreshFailure.value = describeError(failure);

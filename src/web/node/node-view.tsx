@@ -58,7 +58,8 @@ export function NodeView({ api, name, isLocked }: NodeViewProps) {
       </div>
     );
   // The status of a node that does not respond is out of date, so its warnings may no longer apply.
-  const warnings = kind === 'live' ? findWarnings(status, (address) => names.nameOf(address)) : [];
+  const warnings =
+    kind === 'live' ? findWarnings(status, (address) => names.nameOf(address), session.overduePartners) : [];
   const tabs = listTabs({ session, status });
   // The URL may name a tab that this node does not have.
   if (!tabs.some(({ id }) => id === tab.value))

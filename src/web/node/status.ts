@@ -109,6 +109,14 @@ export function ageOf(time: Timestamp | undefined, { currentTime }: Node): numbe
   return Math.max(0, toMs(currentTime) - toMs(time));
 }
 
+/** Time after which a missing response causes a warning, in milliseconds. It covers several retransmissions. */
+const OVERDUE_AFTER_MS = 10_000;
+
+/** Reports whether a response that the node has awaited since `time` should have arrived. */
+export function isOverdue(time: Timestamp | undefined, info: Node): boolean {
+  return ageOf(time, info) >= OVERDUE_AFTER_MS;
+}
+
 /** Age up to which a peer's last packet shows that the peer is running, in milliseconds. */
 const RECENT_PACKET_MS = 3_000;
 
@@ -155,8 +163,13 @@ const MISMATCHES = [
  * Returns the node's current problems, most severe first.
  *
  * @param nameOf Returns the name of the peer at an address.
+ * @param overduePartners The nodes whose acknowledgment of a private message is overdue.
  */
-export function findWarnings(status: NodeStatus, nameOf: (address: string) => string): Warning[] {
+export function findWarnings(
+  status: NodeStatus,
+  nameOf: (address: string) => string,
+  overduePartners: readonly string[] = [],
+): Warning[] {
   const { storage, membership, stalls, backlogFull, backlogCount } = status.info;
   const warnings: Warning[] = [];
   if (storage?.full === true)
@@ -179,6 +192,12 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
         'Check that a seed in --join is running, that firewalls allow UDP in both directions, and that the seed was itself started with --join and has the same --cluster and --cluster-key.',
     });
   warnings.push(...findUnreachable(status));
+  if (overduePartners.length > 0)
+    warnings.push({
+      tone: 'warn',
+      title: `Private messages to ${listNames(overduePartners, MAX_LISTED_NAMES)} are not acknowledged.`,
+      advice: 'If a node will not return, open its conversation and give the messages up.',
+    });
   for (const [reason, title, advice] of MISMATCHES)
     if (hasRecentDrops(status.samples, reason))
       warnings.push({
@@ -209,8 +228,12 @@ export function findWarnings(status: NodeStatus, nameOf: (address: string) => st
 
 function findUnreachable({ info, members, peers }: NodeStatus): Warning[] {
   if (info.membership === undefined) {
-    if (peers.length === 0 || peers.some(({ reachability }) => reachability !== PeerReachability.UNREACHABLE))
-      return [];
+    // After a restart, the reachability of a dead peer can stay unknown although messages are waiting for it.
+    const isWaiting =
+      (info.backlogCount > 0 || info.unconfirmedPrivateMessages !== undefined) && isOverdue(info.startTime, info);
+    const isSilent = ({ reachability, lastHeardTime }: Peer): boolean =>
+      reachability === PeerReachability.UNREACHABLE || (isWaiting && lastHeardTime === undefined);
+    if (peers.length === 0 || !peers.every(isSilent)) return [];
     if (peers.every(({ stopped }) => stopped))
       return [
         {

@@ -3,14 +3,7 @@
 import { decodeIncarnationHash, decodePosition } from '../../api/messages/resume-token.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Node, NodeMessage } from '../../gen/web/peerster/v1/node_pb.js';
-import {
-  type DeliveryState,
-  isAccepted,
-  Outbox,
-  type OutboxMessage,
-  type SendingClient,
-  type Submission,
-} from '../ui/outbox.js';
+import { isAccepted, Outbox, type OutboxMessage, type SendingClient, type Submission } from '../ui/outbox.js';
 import { runOf } from './status.js';
 
 interface LogPosition {
@@ -50,6 +43,10 @@ export class TrackingOutbox extends Outbox<Tracking> {
     this.enqueue({ ...submission, resumeToken, run: runOf(node) });
   }
 
+  override holdsBack({ state, isInvalid }: OutboxMessage): boolean {
+    return state === 'failed' && isInvalid !== true;
+  }
+
   /** Adapts the outbox to a new description of the node. The first call restores the saved messages. */
   onStatus(node: Node): void {
     const messages = this.node === undefined ? this.restore(node) : this.list.value;
@@ -62,11 +59,10 @@ export class TrackingOutbox extends Outbox<Tracking> {
   /**
    * Takes an own log entry that has appeared since the submission of a message, with the same content, as proof that
    * the node has accepted the message. Without this, a message whose response is late or lost would appear twice: in
-   * the log, and as pending or failed. If the user has typed a failed message again, the entry counts for the new copy.
+   * the log, and as pending or failed.
    */
   reconcile(): void {
-    const withState = (state: DeliveryState) => this.list.value.filter((message) => message.state === state);
-    for (const message of [...withState('sending'), ...withState('failed')]) {
+    for (const message of this.list.value.filter(({ state }) => state === 'sending' || state === 'failed')) {
       const proof = this.readLog(message.destination).find(
         (entry) =>
           entry.origin === this.node?.name &&

@@ -44,13 +44,13 @@ function tryLock(name: string): Promise<ReleaseSlot | undefined> {
 }
 
 /**
- * Creates a signal whose value is persisted in local storage, if available.
+ * Creates a signal whose value is persisted in storage, if available.
  *
  * @param read Validates the stored value, which is undefined if nothing is stored, and returns the initial value.
  */
-export function storedSignal<T>(key: string, read: (stored: unknown) => T): Signal<T> {
-  const persisted = signal(read(readStored(key)));
-  persisted.subscribe((value) => writeStored(key, value));
+export function storedSignal<T>(key: string, read: (stored: unknown) => T, area?: StorageArea): Signal<T> {
+  const persisted = signal(read(readStored(key, area)));
+  persisted.subscribe((value) => writeStored(key, value, area));
   return persisted;
 }
 

@@ -325,6 +325,8 @@ export function SearchField({ label, text, placeholder = 'Filter' }: SearchField
       type="search"
       aria-label={label}
       placeholder={placeholder}
+      // A node refuses to search for more bytes than a message can have, and a character takes up to three bytes.
+      maxLength={2_000}
       value={text.value}
       onInput={({ currentTarget }) => (text.value = currentTarget.value)}
     />

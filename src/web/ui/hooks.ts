@@ -127,8 +127,12 @@ interface ScrollAnchor<T extends HTMLElement> {
  * Otherwise, the first visible item stays in place. Call this hook in the component that renders the list.
  *
  * @param onEnd Called after scrolling, with true if the list is at the end.
+ * @param hasLater Returns whether items after the last one have yet to be loaded, in which case that item is not the end.
  */
-export function useScrollAnchor<T extends HTMLElement>(onEnd: (isAtEnd: boolean) => void): ScrollAnchor<T> {
+export function useScrollAnchor<T extends HTMLElement>(
+  onEnd: (isAtEnd: boolean) => void,
+  hasLater: () => boolean,
+): ScrollAnchor<T> {
   const ref = useRef<T>(null);
   const anchor = useRef<{ readonly isAtEnd: boolean; readonly element?: HTMLElement; readonly top?: number }>({
     isAtEnd: true,
@@ -136,11 +140,11 @@ export function useScrollAnchor<T extends HTMLElement>(onEnd: (isAtEnd: boolean)
   const onScroll = useCallback(() => {
     const list = ref.current;
     if (list === null) return;
-    const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < SCROLL_END_TOLERANCE_PX;
+    const isAtEnd = !hasLater() && list.scrollHeight - list.scrollTop - list.clientHeight < SCROLL_END_TOLERANCE_PX;
     const element = isAtEnd ? undefined : firstVisibleItem(list);
     anchor.current = element === undefined ? { isAtEnd } : { isAtEnd, element, top: element.offsetTop };
     onEnd(isAtEnd);
-  }, [onEnd]);
+  }, [onEnd, hasLater]);
   useLayoutEffect(() => {
     const list = ref.current;
     const { isAtEnd, element, top = 0 } = anchor.current;

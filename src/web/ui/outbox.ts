@@ -7,7 +7,7 @@
 // A message keeps its request ID for life, so the node publishes it once, however often the request is repeated. The
 // outbox is saved in the tab's session storage, so that this also holds across a reload.
 
-import type { Client } from '@connectrpc/connect';
+import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, signal } from '@preact/signals';
 import type { NodeMessage, NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { describeError, isConnectionError } from '../api/api.js';
@@ -23,6 +23,8 @@ interface Progress {
   readonly state: DeliveryState;
   /** The cause of the state `failed`. */
   readonly problem: string;
+  /** Whether the message has failed because of its content, so that no retry can succeed. */
+  readonly isInvalid?: boolean;
 }
 
 /** A message in an outbox. `Details` are the fields that a page adds. */
@@ -69,6 +71,11 @@ export abstract class Outbox<Details extends object> {
     this.set(this.list.value.filter((message) => message.requestId !== requestId));
   }
 
+  /** Reports whether a message has failed, and the later messages of its conversation must wait for the user's decision. */
+  holdsBack(_message: OutboxMessage): boolean {
+    return false;
+  }
+
   /** Called before each request. Returns the client of the node that sends the message. */
   protected abstract beginRequest(message: OutboxMessage<Details>): SendingClient;
 
@@ -90,23 +97,25 @@ export abstract class Outbox<Details extends object> {
     });
   }
 
-  /** Replaces the messages, saves them, and starts the next request of each conversation that has none in flight. */
+  /** Replaces the messages, saves them, and starts the next request of each conversation that is not blocked. */
   protected set(messages: readonly OutboxMessage<Details>[]): void {
     const forgotten = new Set(messages.filter(isAccepted).slice(0, -MAX_ACCEPTED_MESSAGES));
     this.list.value = messages.filter((message) => !forgotten.has(message));
     if (!this.stop.aborted) writeStored(this.key, this.list.value, 'sessionStorage');
     this.guardPending();
-    const busy = new Set(messages.filter(({ state }) => state === 'sending').map(({ destination }) => destination));
-    const next = messages.find(({ state, destination }) => state === 'queued' && !busy.has(destination));
-    if (next !== undefined) void this.send(next);
+    const blocked = new Set(messages.filter(({ state }) => state === 'sending').map(({ destination }) => destination));
+    for (const message of messages) {
+      if (message.state === 'queued' && !blocked.has(message.destination)) return void this.send(message);
+      if (this.holdsBack(message)) blocked.add(message.destination);
+    }
   }
 
-  /** Failed messages count only while the outbox is displayed, because the user could not discard them otherwise. */
+  /** After the user has left the outbox, only a running request counts, because the user could not unblock the rest. */
   private guardPending(): void {
     const unsent = this.list.value.filter((message) => !isAccepted(message));
     guardClosing(
       this.key,
-      unsent.some(({ state }) => state !== 'failed' || !this.stop.aborted),
+      unsent.some(({ state }) => state === 'sending' || !this.stop.aborted),
     );
   }
 
@@ -127,7 +136,8 @@ export abstract class Outbox<Details extends object> {
       this.accept({ ...message, state: 'sending' }, resumeToken);
     } catch (error) {
       if (isConnectionError(error)) await wait(FAILURE_DELAY_MS);
-      this.change(message.requestId, 'sending', { state: 'failed', problem: describeError(error) });
+      const isInvalid = ConnectError.from(error).code === Code.InvalidArgument;
+      this.change(message.requestId, 'sending', { state: 'failed', problem: describeError(error), isInvalid });
     }
   }
 }

@@ -140,6 +140,20 @@ describe('Conversation', () => {
     expect(conversation.unread).toBe(1);
   });
 
+  test('Conversation stays behind if a message arrives while the last page of later messages is loading', async () => {
+    const conversation = new Conversation(undefined, OWNER, undefined, message(0));
+    conversation.isBehind = true;
+    const readLater = (...messages: NodeMessage[]): Promise<void> =>
+      conversation.readLater({ listMessages: async () => create(ListMessagesResponseSchema, { messages }) } as never);
+    const reading = readLater(message(1));
+    conversation.onNew(message(2));
+    await reading;
+    expect([conversation.isBehind, texts(conversation)]).toEqual([true, ['text 0', 'text 1']]);
+    await readLater(message(2));
+    conversation.onNew(message(3));
+    expect([conversation.isBehind, conversation.unread, texts(conversation).length]).toEqual([false, 4, 4]);
+  });
+
   test('Conversation counts messages after the read marker as unread', () => {
     const conversation = new Conversation('bob', OWNER);
     for (const position of [1, 2, 3]) conversation.onNew(message(position));
@@ -228,6 +242,15 @@ describe('Inbox', () => {
     const later = new Inbox('net/ann');
     await later.open(log, signal);
     expect([other, later].map((inbox) => inbox.unreadWith('bob'))).toEqual([1, 1]);
+  });
+
+  test('Inbox counts the unread messages that precede thousands of messages from another node', async () => {
+    const log = new FakeLog(0);
+    const senders = ['bob', 'dan', 'dan', ...Array<string>(2_500).fill('cid'), 'dan'];
+    for (const origin of senders) log.add({ origin, destination: 'ann', ...PRIVATE });
+    const inbox = new Inbox('net/ann');
+    await inbox.open(log, signal);
+    await expect.poll(() => ['bob', 'dan'].map((partner) => inbox.unreadWith(partner))).toEqual([1, 3]);
   });
 
   test('Inbox works without local storage', async () => {

@@ -69,3 +69,9 @@ test('findWarnings reports unreachable peers only if no other peer remains', () 
     titles({ ...poll(1, {}), peers: states.map((reachability) => create(PeerSchema, { reachability })) });
   expect([withPeers(down, up), withPeers(down, down)]).toEqual([[], ['No peer is responding.']]);
 });
+
+test('findWarnings reports a peer that has never responded only if a message has waited for it', () => {
+  const peers = [create(PeerSchema, { reachability: PeerReachability.UNKNOWN })];
+  const after = (seconds: number, backlogCount: number) => titles({ ...poll(seconds, { backlogCount }), peers });
+  expect([after(60, 0), after(1, 1), after(60, 1)]).toEqual([[], [], ['No peer is responding.']]);
+});
