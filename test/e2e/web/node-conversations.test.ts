@@ -170,3 +170,13 @@ test('a search for a text that is longer than any message finds nothing', async 
   await page.getByLabel('Search messages').fill('€'.repeat(9_000));
   await page.getByText('No matching messages').waitFor(PATIENT);
 });
+
+test('the errors of a node that is down name no RPC', async ({ server, page, pages }) => {
+  pages.expected.push(NODE_DOWN);
+  const pair = await NodePair.create(server.url);
+  await pair.open(page);
+  await pair.control('CrashNodes', N1);
+  await submit(page, 'hello');
+  expect(await page.getByRole('log').getByRole('alert').innerText()).toMatch(/^n1 is down\. Later/i);
+  await page.getByText('Connection lost: n1 is down. ').waitFor(PATIENT);
+});
