@@ -18,7 +18,7 @@ export class Digest {
   }
 
   event(now: number, at: number, event: NodeEvent): void {
-    this.write(`event ${now} ${at} ${JSON.stringify(event)}\n`);
+    this.write(`event ${now} ${at} ${JSON.stringify(event, sortPrivateFields)}\n`);
   }
 
   /** Hashes any other occurrence in the run, for example a crash. */
@@ -34,4 +34,14 @@ export class Digest {
   private write(line: string): void {
     this.hash.update(this.encoder.encode(line));
   }
+}
+
+/**
+ * A private message gets its optional fields in several steps, whereas a decoded copy has them in the order of the wire.
+ * Both must have the same digest, so this replacer for `JSON.stringify` sorts the fields.
+ */
+function sortPrivateFields(_key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || !('hopLimit' in value && 'kind' in value)) return value;
+  if (value.kind !== 'private') return value;
+  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
