@@ -88,7 +88,7 @@ test("network run --attach runs a scenario over TLS and restores every node's pr
     writeList(nodes, { tls: 'certificates' }),
   );
   expect([run.status, run.errorLines]).toEqual([0, []]);
-  expect(run.lines[0]).toBe('storm: 4 nodes, ring, attached, 1 run');
+  expect(run.lines[0]).toBe('storm: 4 nodes, ring, attached, anti-entropy on, 1 run');
   expect(run.lines.join('\n')).toMatch(/after correcting for node clock offsets, times are accurate to \d+\.\d ms/);
   for (const { api } of nodes) await using(connect(api, { tls }), expectEmptyNode);
 });
