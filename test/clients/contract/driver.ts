@@ -45,6 +45,11 @@ const MAX_MESSAGE_BYTES = 8_192;
 const FLOOD_BATCH_SIZE = 250;
 /** More messages than a node sends before its first acknowledgment arrives. */
 const HANDOVER_COUNT = 1_000;
+/**
+ * The warning of `close`, which is due if a scenario has left the main node with messages after its peer has gone or just
+ * after a restart. Python adds a line of source code.
+ */
+const HANDOVER_WARNING = /^.*node "n1" stopped with .* that no remaining neighbor has confirmed.*\n(?: {2}.*\n)?/gm;
 
 const NO_CREDENTIALS = { tls: '', token: '' };
 const N1 = NodeSelection.fromPartial({ names: ['n1'] });
@@ -177,7 +182,7 @@ class Driver {
     await this.call({ do: 'close', client: 'main' });
     await this.awaitNoResources('all');
     check(this.countProcesses() === 0, 'a process remains');
-    check(this.runner.errorOutput === '', 'the client has written to standard error');
+    check(this.runner.errorOutput.replaceAll(HANDOVER_WARNING, '') === '', 'the client has written to standard error');
   }
 
   async dispose(): Promise<void> {
