@@ -10,6 +10,9 @@ import { asSentence } from '../ui/text.js';
 import { ReadOnlyNote } from './caption.js';
 import type { NetworkSession } from './session.js';
 
+const NOT_SENT = { tone: 'bad', title: 'Not sent.' } as const;
+const NOT_CONFIRMED = { tone: 'warn', title: 'Not confirmed.' } as const;
+
 /** Publishes from the selected node, or from the first running node if no running node is selected. */
 export function SendForm({ session }: { readonly session: NetworkSession }) {
   const { model, selection, outbox } = session;
@@ -31,8 +34,11 @@ export function SendForm({ session }: { readonly session: NetworkSession }) {
         <TextField label={`Message from ${name ?? 'a node'}`} text={draft} required />
       </CommandForm>
       {failures.map((failure) => (
-        <Callout key={failure.requestId} tone="bad" role="alert">
-          Sending "<bdi class="text">{failure.text}</bdi>" failed. {asSentence(failure.problem)}
+        <Callout key={failure.requestId} role="alert" {...(failure.isInvalid ? NOT_SENT : NOT_CONFIRMED)}>
+          {asSentence(failure.problem)}
+          <p class="text unsent-text">
+            "<bdi>{failure.text}</bdi>"
+          </p>
           <p class="buttons">
             <button type="button" class="small" onClick={ignoreDoubleClick(() => outbox.retry(failure))}>
               Send again

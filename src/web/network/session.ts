@@ -73,8 +73,7 @@ export class NetworkSession {
 
   /** The typed messages that have not been published yet. Available once `isLoaded` is true. */
   get outbox(): NetworkOutbox {
-    const network = this.model.info.peek() as Network;
-    return (this.openedOutbox ??= new NetworkOutbox(this.api, network, () => this.onPublished(), this.stop.signal));
+    return (this.openedOutbox ??= new NetworkOutbox(this.api, this.model, () => this.onPublished(), this.stop.signal));
   }
 
   /** The rumor whose spread is displayed: the selected rumor, or else the newest rumor at the displayed time. */

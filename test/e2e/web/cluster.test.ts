@@ -44,3 +44,25 @@ test('the network view shows a cluster forming and detecting a crash, and replay
   await panel.getByText('0 of 12 nodes have discovered every running member').waitFor();
   expect(await page.getByRole('button', { name: /^Link between/ }).count()).toBe(0);
 });
+
+test('the header of the member table does not break within a word', async ({ page, server }) => {
+  const call = (method: string, request: object) => callApi(server.url, `NetworkService/${method}`, request);
+  await call('CreateNetwork', { topology: { nodes: 4 }, join: ['n1'] });
+  await call('AwaitConverged', {});
+  await page.goto(server.url);
+  await page.locator('.handles').getByRole('button', { name: /^n2/ }).press('Enter');
+  await call('CrashNodes', { nodes: { names: ['n4'] } });
+  await call('AwaitConverged', {});
+  await page.getByRole('row', { name: /^n4 Failed/ }).waitFor();
+  for (const width of [1280, 375]) {
+    await page.setViewportSize({ width, height: 800 });
+    const lines = await page.locator('.membership thead th').evaluateAll((cells) =>
+      cells.map((cell) => {
+        const range = document.createRange();
+        range.selectNodeContents(cell);
+        return range.getClientRects().length;
+      }),
+    );
+    expect(lines).toEqual([1, 1, 1, 1]);
+  }
+});

@@ -44,6 +44,10 @@ test('"Send again" publishes nothing new after a lost response, even after a rel
 }) => {
   pages.expected.push(DROPPED);
   await openRing(page, server.url);
+  // Without the texts of the rumors, the page cannot see that the message was published.
+  await page.route('**/{ListRumors,GetRumor,ListMessages}', (route) =>
+    route.fulfill({ contentType: route.request().headers()['content-type'] ?? '', body: '' }),
+  );
   const again = page.getByRole('button', { name: 'Send again' });
   for (const [at, reloads] of [false, true].entries()) {
     await dropNextResponse(page, 'SendMessage');
@@ -78,4 +82,32 @@ test('a click on a node publishes once if it is repeated after a lost response',
   await openRing(page, server.url);
   await repeatAfterLoss(page.getByRole('button', { name: /^n2/ }).first(), 'SendMessage');
   expect(await count(server.url, 'Rumors')).toBe(1);
+});
+
+test('a message whose request times out is not confirmed until it appears', async ({ server, page, pages }) => {
+  pages.expected.push(/status of 504/);
+  await openRing(page, server.url);
+  const field = page.getByRole('textbox', { name: /^Message from/ });
+  const rumors = page.locator('.rumors').getByText('hello');
+  // An earlier message with the same text is no confirmation.
+  await Promise.all([page.waitForResponse('**/SendMessage'), field.pressSequentially('hello\n')]);
+  const json = { code: 'deadline_exceeded', message: 'the operation timed out' };
+  await page.route('**/SendMessage', (route) => route.fulfill({ status: 504, json }));
+  const [request] = await Promise.all([page.waitForRequest('**/SendMessage'), field.pressSequentially('hello\n')]);
+  await rumors.waitFor();
+  const notice = page.getByRole('alert');
+  expect(await notice.textContent()).toMatch(/^Not confirmed/);
+  await page.request.fetch(request); // The server handles the request after the page has given up.
+  await notice.waitFor({ state: 'detached' });
+  expect(await rumors.count()).toBe(2);
+});
+
+test('the reason for a refusal precedes a few lines of the message', async ({ server, page, pages }) => {
+  pages.expected.push(/status of 4\d\d/);
+  await openRing(page, server.url);
+  await page.getByRole('textbox', { name: /^Message from/ }).fill('word '.repeat(1_800));
+  await page.keyboard.press('Enter');
+  const notice = page.getByRole('alert');
+  expect((await notice.textContent())?.slice(0, 100)).toMatch(/^Not sent\. Message text is too long: 9000 bytes/);
+  expect((await notice.boundingBox())?.height).toBeLessThan(250);
 });

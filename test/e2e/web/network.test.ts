@@ -93,7 +93,7 @@ test('messages that are typed during a slow request are published in order, and 
   await page.unrouteAll();
   const listTexts = () => page.locator('.rumors .text').allTextContents();
   await expect.poll(listTexts).toEqual(['three', 'two']);
-  const failure = page.getByRole('alert').filter({ hasText: 'Sending "one" failed' });
+  const failure = page.getByRole('alert').filter({ hasText: /^Not confirmed.*"one"/ });
   await failure.getByRole('button', { name: 'Send again' }).click();
   await expect.poll(listTexts).toEqual(['one', 'three', 'two']);
   expect([await failure.count(), await field.inputValue()]).toEqual([0, 'unfinished']);
