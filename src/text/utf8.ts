@@ -22,6 +22,7 @@ export function createStreamDecoder(): (chunk: Uint8Array, isLast: boolean) => s
     } catch {
       // The error below names the remedy.
     }
+    if (chunk[0] === 0x1f && chunk[1] === 0x8b) throw invalidRequest('compressed with gzip; decompress it first');
     throw invalidRequest(
       'not UTF-8 text; save it as UTF-8 ("CSV UTF-8" in Excel, "Set-Content -Encoding utf8" in PowerShell)',
     );

@@ -64,6 +64,31 @@ describe('network file draft', () => {
     );
   });
 
+  test.for([
+    ['a table of positions', 'time_s,node,x,y\n0,a,0,0\n0,b,5,0\n9,a,1,1\n'],
+    ['a table with a title', 'Walk\nNode;Time (s);X;Y\na;0;0;0\nb;0;5;0\na;9;1;1\n'],
+    ["SUMO's CSV", 'timestep_time;vehicle_id;vehicle_x;vehicle_y\n0;a;0;0\n0;b;5;0\n1;a;1;1\n'],
+    ['BonnMotion', '0 10 20 30.5 90 20 40 1 1\n0 15 20 30.5 90 25 40 1 1\n'],
+    ["the ONE's movement", '0 9 0 100 0 100\n0 a 1 2\n0 b 3 4\n9 a 5 6\n'],
+    [
+      'ns-2',
+      ['0', '1']
+        .map(
+          (node) =>
+            `$node_(${node}) set X_ 1\n$node_(${node}) set Y_ 1\n$ns_ at 2.0 "$node_(${node}) setdest 90 20 5"\n`,
+        )
+        .join(''),
+    ],
+    ['a table of contacts', 'start_s end_s node1 node2\n0 5 a b\n'],
+  ] as const)('addFiles generates a network file with mobility for %s', ([, text]) => {
+    expect(parse(addFiles(DEFAULT_DRAFT, [file('trace', text)]))).toMatchObject({ nodes: { length: 2 }, mobility: {} });
+  });
+
+  test.for(['1 2 0.5\n2 3 1.5\n', '0 1 2 3\n1 2\n2 3\n3\n', 'x,y\ny,t\n', 'time,source,target\n1,a,b\n'])(
+    'addFiles treats %j as a graph',
+    (text) => expect(addFiles(DEFAULT_DRAFT, [file('graph', text)]).text).toMatch(/^topology/),
+  );
+
   test('uploading a graph does not overwrite text that the user typed', () => {
     expect(addFiles({ ...DEFAULT_DRAFT, text: 'nodes: 3' }, [GRAPH]).text).toBe('nodes: 3');
   });

@@ -17,6 +17,7 @@ import { FilePicker, useCommand } from '../ui/controls.js';
 import { asSentence } from '../ui/text.js';
 import { placeInGrid, RadioFields, toRadioRequest } from './new-radio-network.js';
 import { openNetwork } from './session.js';
+import { guessKind, networkFilesFor, type UploadedFile } from './uploaded-file.js';
 
 const DEFAULT_NETWORK_FILE = `nodes: 20
 topology: regular:4  # or ring, star, grid, small-world:4
@@ -43,41 +44,33 @@ interface FileDraft {
   readonly text: string;
   /** Contents of the referenced files, keyed by base name. */
   readonly referencedFiles: ReadonlyMap<string, Uint8Array>;
+  /** The network files that were generated for an upload, by the kind of file that they assume. */
+  readonly generated?: Readonly<Record<string, string>>;
 }
 
 /** Initial contents of the form. The link delays are long enough for packets to be visible. */
 export const DEFAULT_DRAFT: FileDraft = { text: DEFAULT_NETWORK_FILE, referencedFiles: new Map() };
 
-interface UploadedFile {
-  readonly name: string;
-  readonly bytes: Uint8Array;
-}
-
 /**
  * Adds uploaded files to a draft. A YAML file replaces the draft's network file, and other files are stored as
- * referenced files. If a graph is uploaded while the network file is empty or unedited, a network file is generated for
- * that graph.
+ * referenced files. If a graph or a trace is uploaded while the network file is empty or unedited, a network file is
+ * generated for it.
  */
 export function addFiles(draft: FileDraft, files: readonly UploadedFile[]): FileDraft {
   const isYaml = ({ name }: UploadedFile): boolean => /\.ya?ml$/i.test(name);
   const network = files.findLast(isYaml);
   const referencedFiles = files.filter((file) => !isYaml(file));
   const text = network === undefined ? draft.text : new TextDecoder().decode(network.bytes);
-  const [graph] = referencedFiles;
+  const [first] = referencedFiles;
   const isUnedited = text.trim() === '' || Object.values(TEMPLATES).includes(text);
+  const generated = isUnedited && first !== undefined && networkFilesFor(first);
   return {
-    text: isUnedited && graph !== undefined ? networkFileForGraph(graph) : text,
+    ...(generated ? { text: generated[guessKind(first)], generated } : { text }),
     referencedFiles: new Map([
       ...draft.referencedFiles,
       ...referencedFiles.map(({ name, bytes }) => [name, bytes] as const),
     ]),
   };
-}
-
-/** Generates a network file for a graph file. Adds link delays if the graph has none, so that packets are visible. */
-function networkFileForGraph({ name, bytes }: UploadedFile): string {
-  const hasDelays = /delay|latency/i.test(new TextDecoder().decode(bytes));
-  return `topology: { file: ${JSON.stringify(name)} }\n${hasDelays ? '' : 'links: { delay: 100-300 ms }\n'}`;
 }
 
 /**
@@ -132,7 +125,7 @@ const isRadio = signal(false);
 export function NewNetwork({ api }: { readonly api: Api }) {
   const command = useCommand();
   const editor = useRef<HTMLTextAreaElement>(null);
-  const { text } = draft.value;
+  const { text, generated } = draft.value;
   const select = (fileError: FileError): void => {
     const offset = toCharacterOffset(text, fileError);
     editor.current?.focus();
@@ -147,7 +140,17 @@ export function NewNetwork({ api }: { readonly api: Api }) {
           void command.run(() => createNetwork(api, isRadio.value ? toRadioRequest() : toFileRequest(draft.value)));
         }}
       >
-        <TemplateButtons />
+        <div class="buttons" role="group" aria-label="Templates">
+          <TemplateButtons templates={TEMPLATES} />
+          <button
+            type="button"
+            class="small"
+            aria-pressed={isRadio.value}
+            onClick={() => (isRadio.value = !isRadio.value)}
+          >
+            Moving nodes
+          </button>
+        </div>
         {isRadio.value ? (
           <RadioFields />
         ) : (
@@ -170,11 +173,16 @@ export function NewNetwork({ api }: { readonly api: Api }) {
             )}
             <FilePicker
               label="Upload a network file"
-              hint="Add the files it references, or use a GraphML, GML or CSV graph."
+              hint="Add the files it references, or upload only a graph, a movement trace or a contact trace."
               multiple
               onFiles={(files) => void loadFiles(files)}
             />
             <ReferencedFiles />
+            {generated !== undefined && (
+              <div class="buttons" role="group" aria-label="Kind of the upload">
+                Read the upload as <TemplateButtons templates={generated} />
+              </div>
+            )}
           </>
         )}
         <button disabled={command.isRunning.value}>Create</button>
@@ -189,25 +197,18 @@ export function NewNetwork({ api }: { readonly api: Api }) {
 }
 
 /** Buttons that replace the network file with a template. */
-function TemplateButtons() {
-  return (
-    <div class="buttons" role="group" aria-label="Templates">
-      {Object.entries(TEMPLATES).map(([label, text]) => (
-        <button
-          key={label}
-          type="button"
-          class="small"
-          aria-pressed={!isRadio.value && draft.value.text === text}
-          onClick={() => setDraft({ ...draft.value, text })}
-        >
-          {label}
-        </button>
-      ))}
-      <button type="button" class="small" aria-pressed={isRadio.value} onClick={() => (isRadio.value = !isRadio.value)}>
-        Moving nodes
-      </button>
-    </div>
-  );
+function TemplateButtons({ templates }: { readonly templates: Readonly<Record<string, string>> }) {
+  return Object.entries(templates).map(([label, text]) => (
+    <button
+      key={label}
+      type="button"
+      class="small"
+      aria-pressed={!isRadio.value && draft.value.text === text}
+      onClick={() => setDraft({ ...draft.value, text })}
+    >
+      {label}
+    </button>
+  ));
 }
 
 function setDraft(next: FileDraft): void {
@@ -228,7 +229,7 @@ function ReferencedFiles() {
   if (referencedFiles.size === 0) return null;
   const remove = (removed: string): void => {
     draft.value = {
-      ...draft.value,
+      text: draft.value.text,
       referencedFiles: new Map([...referencedFiles].filter(([name]) => name !== removed)),
     };
   };
