@@ -63,7 +63,7 @@ export function useArrivals({ model, watcher }: NetworkSession, rumor: TrackedRu
     const fetchBounds = (): void => void watcher.readArrivals(rumor.origin, rumor.id).catch(() => {});
     const timer = setTimeout(fetchBounds, FETCH_DELAY_MS);
     return () => clearTimeout(timer);
-  }, [watcher, rumor, revision, isLive]);
+  }, [watcher, rumor, revision, isLive, rumor?.hasBeatenBound]);
 }
 
 /**
@@ -107,7 +107,7 @@ export function coverageOf(rumor: TrackedRumor, states: readonly NodeLifecycleSt
   const others = states.filter((state) => state === 'paused' || state === 'down').length;
   // The server has no bound for a node that was removed after the displayed time. A best case without that node would
   // be worse than the actual spread.
-  const hasBound = earliest !== undefined && !up.some((node) => Number.isNaN(earliest[node]));
+  const hasBound = earliest !== undefined && !rumor.hasBeatenBound && !up.some((node) => Number.isNaN(earliest[node]));
   return { nodes: up.length, others, arrivals: curve(arrivals), bound: hasBound ? curve(earliest) : undefined };
 }
 

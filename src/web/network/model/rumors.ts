@@ -57,6 +57,11 @@ export class TrackedRumor {
     return this.origins.label(this.origin, this.id);
   }
 
+  /** Whether a node has received the rumor before its lower bound, over a link that is newer than `earliest`. */
+  get hasBeatenBound(): boolean {
+    return this.earliest?.some((bound, node) => this.firstArrival(node) < bound) === true;
+  }
+
   /** Records that a node received the rumor. `from` is the sender, or -1 if the node published the rumor. */
   recordArrival(node: number, at: number, from: number): void {
     this.reserve(node + 1);
