@@ -867,7 +867,10 @@ type Network struct {
 	MobilityRange *float64 `protobuf:"fixed64,23,opt,name=mobility_range,json=mobilityRange,proto3,oneof" json:"mobility_range,omitempty"`
 	// The verdict on a network file that has assertions but no `end`. Set only by `CreateNetworkRequest.stop_at_end`, and
 	// unset until the run is complete.
-	Verdict       *Verdict `protobuf:"bytes,24,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict *Verdict `protobuf:"bytes,24,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	// The network time at which the network file's warm-up ends. The times in the file count from this time. Unset if the
+	// network has no warm-up.
+	WarmUpEndTime *durationpb.Duration `protobuf:"bytes,25,opt,name=warm_up_end_time,json=warmUpEndTime,proto3" json:"warm_up_end_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1066,6 +1069,13 @@ func (x *Network) GetMobilityRange() float64 {
 func (x *Network) GetVerdict() *Verdict {
 	if x != nil {
 		return x.Verdict
+	}
+	return nil
+}
+
+func (x *Network) GetWarmUpEndTime() *durationpb.Duration {
+	if x != nil {
+		return x.WarmUpEndTime
 	}
 	return nil
 }
@@ -12174,7 +12184,7 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xa3\a\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xe7\a\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
@@ -12206,7 +12216,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\bend_time\x18\x15 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x129\n" +
 	"\trecording\x18\x16 \x01(\v2\x1b.peerster.v1alpha.RecordingR\trecording\x12*\n" +
 	"\x0emobility_range\x18\x17 \x01(\x01H\x01R\rmobilityRange\x88\x01\x01\x123\n" +
-	"\averdict\x18\x18 \x01(\v2\x19.peerster.v1alpha.VerdictR\averdictB\x0e\n" +
+	"\averdict\x18\x18 \x01(\v2\x19.peerster.v1alpha.VerdictR\averdict\x12B\n" +
+	"\x10warm_up_end_time\x18\x19 \x01(\v2\x19.google.protobuf.DurationR\rwarmUpEndTimeB\x0e\n" +
 	"\f_radio_rangeB\x11\n" +
 	"\x0f_mobility_range\"m\n" +
 	"\aVerdict\x12-\n" +
@@ -13319,283 +13330,284 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	160, // 3: peerster.v1alpha.Network.end_time:type_name -> google.protobuf.Duration
 	34,  // 4: peerster.v1alpha.Network.recording:type_name -> peerster.v1alpha.Recording
 	12,  // 5: peerster.v1alpha.Network.verdict:type_name -> peerster.v1alpha.Verdict
-	160, // 6: peerster.v1alpha.Verdict.time:type_name -> google.protobuf.Duration
-	142, // 7: peerster.v1alpha.Verdict.result:type_name -> peerster.v1alpha.RunResult
-	1,   // 8: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
-	14,  // 9: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
-	16,  // 10: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
-	16,  // 11: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
-	16,  // 12: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
-	160, // 13: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
-	19,  // 14: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
-	20,  // 15: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
-	21,  // 16: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
-	160, // 17: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
-	160, // 18: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
-	160, // 19: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
-	160, // 20: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
-	160, // 21: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
-	160, // 22: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
-	160, // 23: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
-	17,  // 24: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
-	22,  // 25: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
-	18,  // 26: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
-	23,  // 27: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
-	24,  // 28: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
-	25,  // 29: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
-	160, // 30: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
-	160, // 31: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
-	160, // 32: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
-	160, // 33: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
-	27,  // 34: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
-	5,   // 35: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
-	155, // 36: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
-	28,  // 37: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
-	15,  // 38: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
-	18,  // 39: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
-	0,   // 40: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
-	30,  // 41: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
-	31,  // 42: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
-	29,  // 43: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	156, // 44: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	32,  // 45: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
-	28,  // 46: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
-	157, // 47: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	35,  // 48: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
-	158, // 49: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
-	34,  // 50: peerster.v1alpha.CreateNetworkRequest.recording:type_name -> peerster.v1alpha.Recording
-	160, // 51: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
-	11,  // 52: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	11,  // 53: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
-	11,  // 54: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
-	13,  // 55: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	15,  // 56: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	26,  // 57: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
-	162, // 58: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
-	26,  // 59: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
-	13,  // 60: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	15,  // 61: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
-	29,  // 62: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
-	13,  // 63: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	16,  // 64: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	16,  // 65: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	16,  // 66: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 67: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
-	13,  // 68: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
-	16,  // 69: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	16,  // 70: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 71: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	15,  // 72: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
-	160, // 73: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
-	26,  // 74: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
-	26,  // 75: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
-	72,  // 76: peerster.v1alpha.PublishAction.request:type_name -> peerster.v1alpha.RecordedRequest
-	16,  // 77: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
-	2,   // 78: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
-	160, // 79: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
-	26,  // 80: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
-	73,  // 81: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
-	16,  // 82: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
-	74,  // 83: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
-	16,  // 84: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
-	16,  // 85: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
-	29,  // 86: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
-	16,  // 87: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
-	15,  // 88: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
-	15,  // 89: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
-	71,  // 90: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	76,  // 91: peerster.v1alpha.TimelineEntry.move:type_name -> peerster.v1alpha.MoveAction
-	75,  // 92: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	78,  // 93: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
-	160, // 94: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
-	16,  // 95: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
-	160, // 96: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
-	160, // 97: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
-	160, // 98: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	16,  // 99: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	163, // 100: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	108, // 101: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	82,  // 102: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	83,  // 103: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
-	84,  // 104: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	160, // 105: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
-	160, // 106: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
-	91,  // 107: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
-	92,  // 108: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
-	88,  // 109: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
-	89,  // 110: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
-	90,  // 111: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
-	95,  // 112: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
-	160, // 113: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
-	16,  // 114: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
-	160, // 115: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
-	160, // 116: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
-	160, // 117: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
-	93,  // 118: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
-	94,  // 119: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
-	160, // 120: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
-	97,  // 121: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
-	101, // 122: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
-	98,  // 123: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
-	99,  // 124: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
-	100, // 125: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
-	164, // 126: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	160, // 127: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
-	161, // 128: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
-	100, // 129: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
-	102, // 130: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
-	103, // 131: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
-	99,  // 132: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
-	165, // 133: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
-	166, // 134: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
-	167, // 135: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
-	168, // 136: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
-	160, // 137: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
-	160, // 138: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	163, // 139: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
-	4,   // 140: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
-	169, // 141: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
-	108, // 142: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
-	160, // 143: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
-	170, // 144: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	111, // 145: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
-	120, // 146: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	164, // 147: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
-	112, // 148: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
-	160, // 149: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
-	115, // 150: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
-	116, // 151: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
-	3,   // 152: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
-	117, // 153: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
-	118, // 154: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
-	171, // 155: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
-	114, // 156: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
-	113, // 157: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
-	14,  // 158: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
-	14,  // 159: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
-	160, // 160: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
-	172, // 161: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
-	173, // 162: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
-	160, // 163: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	26,  // 164: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
-	160, // 165: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
-	160, // 166: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
-	119, // 167: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
-	121, // 168: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
-	123, // 169: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
-	124, // 170: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
-	7,   // 171: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
-	15,  // 172: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
-	127, // 173: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
-	125, // 174: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
-	128, // 175: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
-	6,   // 176: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
-	15,  // 177: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
-	160, // 178: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
-	160, // 179: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
-	129, // 180: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
-	129, // 181: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
-	134, // 182: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
-	160, // 183: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
-	160, // 184: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
-	139, // 185: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
-	8,   // 186: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
-	146, // 187: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
-	142, // 188: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
-	9,   // 189: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
-	143, // 190: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	159, // 191: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
-	160, // 192: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
-	145, // 193: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	144, // 194: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
-	160, // 195: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
-	160, // 196: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
-	0,   // 197: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
-	160, // 198: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
-	149, // 199: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
-	119, // 200: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
-	160, // 201: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
-	148, // 202: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
-	147, // 203: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
-	160, // 204: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
-	160, // 205: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
-	160, // 206: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
-	10,  // 207: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
-	154, // 208: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
-	33,  // 209: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	75,  // 210: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
-	160, // 211: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
-	33,  // 212: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
-	37,  // 213: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
-	39,  // 214: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
-	41,  // 215: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
-	43,  // 216: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
-	45,  // 217: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
-	47,  // 218: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
-	49,  // 219: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
-	51,  // 220: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
-	53,  // 221: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
-	55,  // 222: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
-	57,  // 223: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
-	59,  // 224: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
-	61,  // 225: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
-	63,  // 226: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
-	65,  // 227: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
-	67,  // 228: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
-	69,  // 229: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	77,  // 230: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
-	80,  // 231: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
-	85,  // 232: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
-	87,  // 233: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
-	104, // 234: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
-	106, // 235: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
-	109, // 236: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
-	122, // 237: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
-	130, // 238: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
-	132, // 239: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	135, // 240: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
-	137, // 241: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
-	140, // 242: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
-	152, // 243: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
-	150, // 244: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
-	36,  // 245: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
-	38,  // 246: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
-	40,  // 247: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
-	42,  // 248: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
-	44,  // 249: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
-	46,  // 250: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
-	48,  // 251: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
-	50,  // 252: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
-	52,  // 253: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
-	54,  // 254: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
-	56,  // 255: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
-	58,  // 256: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
-	60,  // 257: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
-	62,  // 258: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
-	64,  // 259: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
-	66,  // 260: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
-	68,  // 261: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
-	70,  // 262: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	79,  // 263: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
-	81,  // 264: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
-	86,  // 265: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
-	96,  // 266: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
-	105, // 267: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
-	107, // 268: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
-	110, // 269: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
-	126, // 270: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
-	131, // 271: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
-	133, // 272: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	136, // 273: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
-	138, // 274: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
-	141, // 275: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
-	153, // 276: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
-	151, // 277: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
-	245, // [245:278] is the sub-list for method output_type
-	212, // [212:245] is the sub-list for method input_type
-	212, // [212:212] is the sub-list for extension type_name
-	212, // [212:212] is the sub-list for extension extendee
-	0,   // [0:212] is the sub-list for field type_name
+	160, // 6: peerster.v1alpha.Network.warm_up_end_time:type_name -> google.protobuf.Duration
+	160, // 7: peerster.v1alpha.Verdict.time:type_name -> google.protobuf.Duration
+	142, // 8: peerster.v1alpha.Verdict.result:type_name -> peerster.v1alpha.RunResult
+	1,   // 9: peerster.v1alpha.NetworkNode.state:type_name -> peerster.v1alpha.NodeState
+	14,  // 10: peerster.v1alpha.NetworkNode.position:type_name -> peerster.v1alpha.Position
+	16,  // 11: peerster.v1alpha.LinkSelection.senders:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 12: peerster.v1alpha.LinkSelection.receivers:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 13: peerster.v1alpha.LinkSelection.groups:type_name -> peerster.v1alpha.NodeSelection
+	160, // 14: peerster.v1alpha.DelayFault.constant:type_name -> google.protobuf.Duration
+	19,  // 15: peerster.v1alpha.DelayFault.uniform:type_name -> peerster.v1alpha.UniformDelay
+	20,  // 16: peerster.v1alpha.DelayFault.normal:type_name -> peerster.v1alpha.NormalDelay
+	21,  // 17: peerster.v1alpha.DelayFault.exponential:type_name -> peerster.v1alpha.ExponentialDelay
+	160, // 18: peerster.v1alpha.UniformDelay.min:type_name -> google.protobuf.Duration
+	160, // 19: peerster.v1alpha.UniformDelay.max:type_name -> google.protobuf.Duration
+	160, // 20: peerster.v1alpha.NormalDelay.mean:type_name -> google.protobuf.Duration
+	160, // 21: peerster.v1alpha.NormalDelay.jitter:type_name -> google.protobuf.Duration
+	160, // 22: peerster.v1alpha.ExponentialDelay.min:type_name -> google.protobuf.Duration
+	160, // 23: peerster.v1alpha.ExponentialDelay.scale:type_name -> google.protobuf.Duration
+	160, // 24: peerster.v1alpha.SlowFault.delay:type_name -> google.protobuf.Duration
+	17,  // 25: peerster.v1alpha.Fault.selection:type_name -> peerster.v1alpha.LinkSelection
+	22,  // 26: peerster.v1alpha.Fault.burst_loss:type_name -> peerster.v1alpha.BurstLossFault
+	18,  // 27: peerster.v1alpha.Fault.delay:type_name -> peerster.v1alpha.DelayFault
+	23,  // 28: peerster.v1alpha.Fault.bandwidth:type_name -> peerster.v1alpha.BandwidthFault
+	24,  // 29: peerster.v1alpha.Fault.link_failure:type_name -> peerster.v1alpha.LinkFailureFault
+	25,  // 30: peerster.v1alpha.Fault.slow:type_name -> peerster.v1alpha.SlowFault
+	160, // 31: peerster.v1alpha.Fault.duration:type_name -> google.protobuf.Duration
+	160, // 32: peerster.v1alpha.ProgramLimits.build:type_name -> google.protobuf.Duration
+	160, // 33: peerster.v1alpha.ProgramLimits.start:type_name -> google.protobuf.Duration
+	160, // 34: peerster.v1alpha.ProgramLimits.client:type_name -> google.protobuf.Duration
+	27,  // 35: peerster.v1alpha.ExternalProgram.limits:type_name -> peerster.v1alpha.ProgramLimits
+	5,   // 36: peerster.v1alpha.ExternalProgram.program_interface:type_name -> peerster.v1alpha.ProgramInterface
+	155, // 37: peerster.v1alpha.NewNode.settings:type_name -> peerster.v1alpha.NewNode.SettingsEntry
+	28,  // 38: peerster.v1alpha.NewNode.program:type_name -> peerster.v1alpha.ExternalProgram
+	15,  // 39: peerster.v1alpha.EdgeList.links:type_name -> peerster.v1alpha.NetworkLink
+	18,  // 40: peerster.v1alpha.LinkSettings.delay:type_name -> peerster.v1alpha.DelayFault
+	0,   // 41: peerster.v1alpha.CreateNetworkRequest.engine:type_name -> peerster.v1alpha.NetworkEngine
+	30,  // 42: peerster.v1alpha.CreateNetworkRequest.topology:type_name -> peerster.v1alpha.Topology
+	31,  // 43: peerster.v1alpha.CreateNetworkRequest.edges:type_name -> peerster.v1alpha.EdgeList
+	29,  // 44: peerster.v1alpha.CreateNetworkRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	156, // 45: peerster.v1alpha.CreateNetworkRequest.settings:type_name -> peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	32,  // 46: peerster.v1alpha.CreateNetworkRequest.links:type_name -> peerster.v1alpha.LinkSettings
+	28,  // 47: peerster.v1alpha.CreateNetworkRequest.program:type_name -> peerster.v1alpha.ExternalProgram
+	157, // 48: peerster.v1alpha.CreateNetworkRequest.files:type_name -> peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	35,  // 49: peerster.v1alpha.CreateNetworkRequest.attached:type_name -> peerster.v1alpha.AttachedNode
+	158, // 50: peerster.v1alpha.CreateNetworkRequest.tags:type_name -> peerster.v1alpha.CreateNetworkRequest.TagsEntry
+	34,  // 51: peerster.v1alpha.CreateNetworkRequest.recording:type_name -> peerster.v1alpha.Recording
+	160, // 52: peerster.v1alpha.Recording.end_time:type_name -> google.protobuf.Duration
+	11,  // 53: peerster.v1alpha.CreateNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	11,  // 54: peerster.v1alpha.ListNetworksResponse.networks:type_name -> peerster.v1alpha.Network
+	11,  // 55: peerster.v1alpha.GetNetworkResponse.network:type_name -> peerster.v1alpha.Network
+	13,  // 56: peerster.v1alpha.GetNetworkResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	15,  // 57: peerster.v1alpha.GetNetworkResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	26,  // 58: peerster.v1alpha.GetNetworkResponse.faults:type_name -> peerster.v1alpha.Fault
+	162, // 59: peerster.v1alpha.GetNetworkResponse.settings:type_name -> peerster.v1.Setting
+	26,  // 60: peerster.v1alpha.GetNetworkResponse.baseline:type_name -> peerster.v1alpha.Fault
+	13,  // 61: peerster.v1alpha.ListNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	15,  // 62: peerster.v1alpha.ListLinksResponse.links:type_name -> peerster.v1alpha.NetworkLink
+	29,  // 63: peerster.v1alpha.AddNodesRequest.nodes:type_name -> peerster.v1alpha.NewNode
+	13,  // 64: peerster.v1alpha.AddNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	16,  // 65: peerster.v1alpha.RemoveNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 66: peerster.v1alpha.CrashNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 67: peerster.v1alpha.RestartNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 68: peerster.v1alpha.RestartNodesRequest.memory:type_name -> peerster.v1alpha.NodeMemory
+	13,  // 69: peerster.v1alpha.RestartNodesResponse.nodes:type_name -> peerster.v1alpha.NetworkNode
+	16,  // 70: peerster.v1alpha.PauseNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 71: peerster.v1alpha.ResumeNodesRequest.nodes:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 72: peerster.v1alpha.AddLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	15,  // 73: peerster.v1alpha.RemoveLinksRequest.links:type_name -> peerster.v1alpha.NetworkLink
+	160, // 74: peerster.v1alpha.MoveNodeResponse.duration:type_name -> google.protobuf.Duration
+	26,  // 75: peerster.v1alpha.AddFaultsRequest.faults:type_name -> peerster.v1alpha.Fault
+	26,  // 76: peerster.v1alpha.ListFaultsResponse.faults:type_name -> peerster.v1alpha.Fault
+	72,  // 77: peerster.v1alpha.PublishAction.request:type_name -> peerster.v1alpha.RecordedRequest
+	16,  // 78: peerster.v1alpha.RestartAction.nodes:type_name -> peerster.v1alpha.NodeSelection
+	2,   // 79: peerster.v1alpha.RestartAction.memory:type_name -> peerster.v1alpha.NodeMemory
+	160, // 80: peerster.v1alpha.TimelineEntry.at:type_name -> google.protobuf.Duration
+	26,  // 81: peerster.v1alpha.TimelineEntry.fault:type_name -> peerster.v1alpha.Fault
+	73,  // 82: peerster.v1alpha.TimelineEntry.heal:type_name -> peerster.v1alpha.HealAction
+	16,  // 83: peerster.v1alpha.TimelineEntry.crash:type_name -> peerster.v1alpha.NodeSelection
+	74,  // 84: peerster.v1alpha.TimelineEntry.restart:type_name -> peerster.v1alpha.RestartAction
+	16,  // 85: peerster.v1alpha.TimelineEntry.pause:type_name -> peerster.v1alpha.NodeSelection
+	16,  // 86: peerster.v1alpha.TimelineEntry.resume:type_name -> peerster.v1alpha.NodeSelection
+	29,  // 87: peerster.v1alpha.TimelineEntry.add:type_name -> peerster.v1alpha.NewNode
+	16,  // 88: peerster.v1alpha.TimelineEntry.remove:type_name -> peerster.v1alpha.NodeSelection
+	15,  // 89: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
+	15,  // 90: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
+	71,  // 91: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
+	76,  // 92: peerster.v1alpha.TimelineEntry.move:type_name -> peerster.v1alpha.MoveAction
+	75,  // 93: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	78,  // 94: peerster.v1alpha.RunTimelineRequest.random_faults:type_name -> peerster.v1alpha.RandomFaults
+	160, // 95: peerster.v1alpha.RandomFaults.duration:type_name -> google.protobuf.Duration
+	16,  // 96: peerster.v1alpha.RandomFaults.nodes:type_name -> peerster.v1alpha.NodeSelection
+	160, // 97: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
+	160, // 98: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
+	160, // 99: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
+	16,  // 100: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	163, // 101: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	108, // 102: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	82,  // 103: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
+	83,  // 104: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
+	84,  // 105: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
+	160, // 106: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
+	160, // 107: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
+	91,  // 108: peerster.v1alpha.RunEventLoopRequest.new_timers:type_name -> peerster.v1alpha.LoopTimer
+	92,  // 109: peerster.v1alpha.RunEventLoopRequest.outputs:type_name -> peerster.v1alpha.HandlerOutput
+	88,  // 110: peerster.v1alpha.RunEventLoopRequest.open:type_name -> peerster.v1alpha.OpenLoop
+	89,  // 111: peerster.v1alpha.RunEventLoopRequest.start:type_name -> peerster.v1alpha.StartApplications
+	90,  // 112: peerster.v1alpha.RunEventLoopRequest.next:type_name -> peerster.v1alpha.NextEvents
+	95,  // 113: peerster.v1alpha.RunEventLoopRequest.call:type_name -> peerster.v1alpha.HandlerCall
+	160, // 114: peerster.v1alpha.OpenLoop.clock_skew:type_name -> google.protobuf.Duration
+	16,  // 115: peerster.v1alpha.StartApplications.nodes:type_name -> peerster.v1alpha.NodeSelection
+	160, // 116: peerster.v1alpha.NextEvents.deadline:type_name -> google.protobuf.Duration
+	160, // 117: peerster.v1alpha.LoopTimer.due_time:type_name -> google.protobuf.Duration
+	160, // 118: peerster.v1alpha.LoopTimer.interval:type_name -> google.protobuf.Duration
+	93,  // 119: peerster.v1alpha.HandlerOutput.send:type_name -> peerster.v1alpha.BestEffortSend
+	94,  // 120: peerster.v1alpha.HandlerOutput.log:type_name -> peerster.v1alpha.LogLine
+	160, // 121: peerster.v1alpha.HandlerCall.timeout:type_name -> google.protobuf.Duration
+	97,  // 122: peerster.v1alpha.RunEventLoopResponse.state:type_name -> peerster.v1alpha.NetworkState
+	101, // 123: peerster.v1alpha.RunEventLoopResponse.batch:type_name -> peerster.v1alpha.LoopEventBatch
+	98,  // 124: peerster.v1alpha.RunEventLoopResponse.opened:type_name -> peerster.v1alpha.LoopOpened
+	99,  // 125: peerster.v1alpha.RunEventLoopResponse.result:type_name -> peerster.v1alpha.CallResult
+	100, // 126: peerster.v1alpha.RunEventLoopResponse.error:type_name -> peerster.v1alpha.CallError
+	164, // 127: peerster.v1alpha.RunEventLoopResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	160, // 128: peerster.v1alpha.NetworkState.time:type_name -> google.protobuf.Duration
+	161, // 129: peerster.v1alpha.LoopOpened.virtual_start_time:type_name -> google.protobuf.Timestamp
+	100, // 130: peerster.v1alpha.CallResult.error:type_name -> peerster.v1alpha.CallError
+	102, // 131: peerster.v1alpha.LoopEventBatch.events:type_name -> peerster.v1alpha.LoopEvent
+	103, // 132: peerster.v1alpha.LoopEvent.started:type_name -> peerster.v1alpha.ApplicationStarted
+	99,  // 133: peerster.v1alpha.LoopEvent.resumed:type_name -> peerster.v1alpha.CallResult
+	165, // 134: peerster.v1alpha.LoopEvent.message:type_name -> peerster.v1.NodeMessage
+	166, // 135: peerster.v1alpha.LoopEvent.member_snapshot:type_name -> peerster.v1.MemberSnapshot
+	167, // 136: peerster.v1alpha.LoopEvent.member_change:type_name -> peerster.v1.MemberChange
+	168, // 137: peerster.v1alpha.LoopEvent.caught_up:type_name -> peerster.v1.CaughtUp
+	160, // 138: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
+	160, // 139: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
+	163, // 140: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	4,   // 141: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
+	169, // 142: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
+	108, // 143: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
+	160, // 144: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
+	170, // 145: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
+	111, // 146: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
+	120, // 147: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
+	164, // 148: peerster.v1alpha.WatchNetworkResponse.heartbeat:type_name -> peerster.v1.Heartbeat
+	112, // 149: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
+	160, // 150: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
+	115, // 151: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
+	116, // 152: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
+	3,   // 153: peerster.v1alpha.NetworkEvent.change:type_name -> peerster.v1alpha.NodeChange
+	117, // 154: peerster.v1alpha.NetworkEvent.link:type_name -> peerster.v1alpha.LinkEvent
+	118, // 155: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
+	171, // 156: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
+	114, // 157: peerster.v1alpha.NetworkEvent.member:type_name -> peerster.v1alpha.MemberEvent
+	113, // 158: peerster.v1alpha.NetworkEvent.move:type_name -> peerster.v1alpha.MoveEvent
+	14,  // 159: peerster.v1alpha.MoveEvent.start:type_name -> peerster.v1alpha.Position
+	14,  // 160: peerster.v1alpha.MoveEvent.end:type_name -> peerster.v1alpha.Position
+	160, // 161: peerster.v1alpha.MoveEvent.duration:type_name -> google.protobuf.Duration
+	172, // 162: peerster.v1alpha.MemberEvent.state:type_name -> peerster.v1.MemberState
+	173, // 163: peerster.v1alpha.MemberEvent.reason:type_name -> peerster.v1.MemberChangeReason
+	160, // 164: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
+	26,  // 165: peerster.v1alpha.FaultEvent.fault:type_name -> peerster.v1alpha.Fault
+	160, // 166: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	160, // 167: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
+	119, // 168: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
+	121, // 169: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
+	123, // 170: peerster.v1alpha.ExplainRequest.private_message:type_name -> peerster.v1alpha.PrivateMessageQuery
+	124, // 171: peerster.v1alpha.ExplainRequest.download:type_name -> peerster.v1alpha.DownloadQuery
+	7,   // 172: peerster.v1alpha.Delivery.status:type_name -> peerster.v1alpha.DeliveryStatus
+	15,  // 173: peerster.v1alpha.Delivery.link:type_name -> peerster.v1alpha.NetworkLink
+	127, // 174: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
+	125, // 175: peerster.v1alpha.ExplainResponse.deliveries:type_name -> peerster.v1alpha.Delivery
+	128, // 176: peerster.v1alpha.MissingRumors.obstacles:type_name -> peerster.v1alpha.Obstacle
+	6,   // 177: peerster.v1alpha.Obstacle.kind:type_name -> peerster.v1alpha.ObstacleKind
+	15,  // 178: peerster.v1alpha.Obstacle.link:type_name -> peerster.v1alpha.NetworkLink
+	160, // 179: peerster.v1alpha.Obstacle.next_anti_entropy:type_name -> google.protobuf.Duration
+	160, // 180: peerster.v1alpha.NetworkRumor.publish_time:type_name -> google.protobuf.Duration
+	129, // 181: peerster.v1alpha.ListRumorsResponse.rumors:type_name -> peerster.v1alpha.NetworkRumor
+	129, // 182: peerster.v1alpha.GetRumorResponse.rumor:type_name -> peerster.v1alpha.NetworkRumor
+	134, // 183: peerster.v1alpha.GetRumorResponse.arrivals:type_name -> peerster.v1alpha.RumorArrival
+	160, // 184: peerster.v1alpha.RumorArrival.time:type_name -> google.protobuf.Duration
+	160, // 185: peerster.v1alpha.RumorArrival.earliest_time:type_name -> google.protobuf.Duration
+	139, // 186: peerster.v1alpha.ListNodeFailuresResponse.failures:type_name -> peerster.v1alpha.NodeFailure
+	8,   // 187: peerster.v1alpha.NodeFailure.kind:type_name -> peerster.v1alpha.NodeFailureKind
+	146, // 188: peerster.v1alpha.GetReportResponse.report:type_name -> peerster.v1alpha.NetworkReport
+	142, // 189: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
+	9,   // 190: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
+	143, // 191: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
+	159, // 192: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
+	160, // 193: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
+	145, // 194: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
+	144, // 195: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	160, // 196: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
+	160, // 197: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
+	0,   // 198: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
+	160, // 199: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
+	149, // 200: peerster.v1alpha.NetworkReport.coverage:type_name -> peerster.v1alpha.CoverageTime
+	119, // 201: peerster.v1alpha.NetworkReport.packets:type_name -> peerster.v1alpha.PacketTotal
+	160, // 202: peerster.v1alpha.NetworkReport.lower_bound_time:type_name -> google.protobuf.Duration
+	148, // 203: peerster.v1alpha.NetworkReport.membership:type_name -> peerster.v1alpha.MembershipReport
+	147, // 204: peerster.v1alpha.NetworkReport.stable:type_name -> peerster.v1alpha.StablePairsReport
+	160, // 205: peerster.v1alpha.StablePairsReport.median_latency:type_name -> google.protobuf.Duration
+	160, // 206: peerster.v1alpha.MembershipReport.detection_time:type_name -> google.protobuf.Duration
+	160, // 207: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
+	10,  // 208: peerster.v1alpha.GetFailureReportRequest.format:type_name -> peerster.v1alpha.FailureReportFormat
+	154, // 209: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
+	33,  // 210: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
+	75,  // 211: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	160, // 212: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
+	33,  // 213: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
+	37,  // 214: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
+	39,  // 215: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
+	41,  // 216: peerster.v1alpha.NetworkService.DeleteNetwork:input_type -> peerster.v1alpha.DeleteNetworkRequest
+	43,  // 217: peerster.v1alpha.NetworkService.ListNodes:input_type -> peerster.v1alpha.ListNodesRequest
+	45,  // 218: peerster.v1alpha.NetworkService.ListLinks:input_type -> peerster.v1alpha.ListLinksRequest
+	47,  // 219: peerster.v1alpha.NetworkService.AddNodes:input_type -> peerster.v1alpha.AddNodesRequest
+	49,  // 220: peerster.v1alpha.NetworkService.RemoveNodes:input_type -> peerster.v1alpha.RemoveNodesRequest
+	51,  // 221: peerster.v1alpha.NetworkService.CrashNodes:input_type -> peerster.v1alpha.CrashNodesRequest
+	53,  // 222: peerster.v1alpha.NetworkService.RestartNodes:input_type -> peerster.v1alpha.RestartNodesRequest
+	55,  // 223: peerster.v1alpha.NetworkService.PauseNodes:input_type -> peerster.v1alpha.PauseNodesRequest
+	57,  // 224: peerster.v1alpha.NetworkService.ResumeNodes:input_type -> peerster.v1alpha.ResumeNodesRequest
+	59,  // 225: peerster.v1alpha.NetworkService.AddLinks:input_type -> peerster.v1alpha.AddLinksRequest
+	61,  // 226: peerster.v1alpha.NetworkService.RemoveLinks:input_type -> peerster.v1alpha.RemoveLinksRequest
+	63,  // 227: peerster.v1alpha.NetworkService.MoveNode:input_type -> peerster.v1alpha.MoveNodeRequest
+	65,  // 228: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
+	67,  // 229: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
+	69,  // 230: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
+	77,  // 231: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
+	80,  // 232: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
+	85,  // 233: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
+	87,  // 234: peerster.v1alpha.NetworkService.RunEventLoop:input_type -> peerster.v1alpha.RunEventLoopRequest
+	104, // 235: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
+	106, // 236: peerster.v1alpha.NetworkService.AwaitConverged:input_type -> peerster.v1alpha.AwaitConvergedRequest
+	109, // 237: peerster.v1alpha.NetworkService.WatchNetwork:input_type -> peerster.v1alpha.WatchNetworkRequest
+	122, // 238: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
+	130, // 239: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
+	132, // 240: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
+	135, // 241: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
+	137, // 242: peerster.v1alpha.NetworkService.ListNodeFailures:input_type -> peerster.v1alpha.ListNodeFailuresRequest
+	140, // 243: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
+	152, // 244: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
+	150, // 245: peerster.v1alpha.NetworkService.GetFailureReport:input_type -> peerster.v1alpha.GetFailureReportRequest
+	36,  // 246: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
+	38,  // 247: peerster.v1alpha.NetworkService.ListNetworks:output_type -> peerster.v1alpha.ListNetworksResponse
+	40,  // 248: peerster.v1alpha.NetworkService.GetNetwork:output_type -> peerster.v1alpha.GetNetworkResponse
+	42,  // 249: peerster.v1alpha.NetworkService.DeleteNetwork:output_type -> peerster.v1alpha.DeleteNetworkResponse
+	44,  // 250: peerster.v1alpha.NetworkService.ListNodes:output_type -> peerster.v1alpha.ListNodesResponse
+	46,  // 251: peerster.v1alpha.NetworkService.ListLinks:output_type -> peerster.v1alpha.ListLinksResponse
+	48,  // 252: peerster.v1alpha.NetworkService.AddNodes:output_type -> peerster.v1alpha.AddNodesResponse
+	50,  // 253: peerster.v1alpha.NetworkService.RemoveNodes:output_type -> peerster.v1alpha.RemoveNodesResponse
+	52,  // 254: peerster.v1alpha.NetworkService.CrashNodes:output_type -> peerster.v1alpha.CrashNodesResponse
+	54,  // 255: peerster.v1alpha.NetworkService.RestartNodes:output_type -> peerster.v1alpha.RestartNodesResponse
+	56,  // 256: peerster.v1alpha.NetworkService.PauseNodes:output_type -> peerster.v1alpha.PauseNodesResponse
+	58,  // 257: peerster.v1alpha.NetworkService.ResumeNodes:output_type -> peerster.v1alpha.ResumeNodesResponse
+	60,  // 258: peerster.v1alpha.NetworkService.AddLinks:output_type -> peerster.v1alpha.AddLinksResponse
+	62,  // 259: peerster.v1alpha.NetworkService.RemoveLinks:output_type -> peerster.v1alpha.RemoveLinksResponse
+	64,  // 260: peerster.v1alpha.NetworkService.MoveNode:output_type -> peerster.v1alpha.MoveNodeResponse
+	66,  // 261: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
+	68,  // 262: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
+	70,  // 263: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
+	79,  // 264: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
+	81,  // 265: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
+	86,  // 266: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
+	96,  // 267: peerster.v1alpha.NetworkService.RunEventLoop:output_type -> peerster.v1alpha.RunEventLoopResponse
+	105, // 268: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
+	107, // 269: peerster.v1alpha.NetworkService.AwaitConverged:output_type -> peerster.v1alpha.AwaitConvergedResponse
+	110, // 270: peerster.v1alpha.NetworkService.WatchNetwork:output_type -> peerster.v1alpha.WatchNetworkResponse
+	126, // 271: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
+	131, // 272: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
+	133, // 273: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
+	136, // 274: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
+	138, // 275: peerster.v1alpha.NetworkService.ListNodeFailures:output_type -> peerster.v1alpha.ListNodeFailuresResponse
+	141, // 276: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
+	153, // 277: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
+	151, // 278: peerster.v1alpha.NetworkService.GetFailureReport:output_type -> peerster.v1alpha.GetFailureReportResponse
+	246, // [246:279] is the sub-list for method output_type
+	213, // [213:246] is the sub-list for method input_type
+	213, // [213:213] is the sub-list for extension type_name
+	213, // [213:213] is the sub-list for extension extendee
+	0,   // [0:213] is the sub-list for field type_name
 }
 
 func init() { file_peerster_v1alpha_network_proto_init() }

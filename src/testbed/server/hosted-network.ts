@@ -93,6 +93,8 @@ export class HostedNetwork {
   readonly radio: Radio | undefined;
   /** The positions of the nodes that a network file moves. Undefined if the file has no paths. */
   mobility: MobilityPositions | undefined;
+  /** Network time at which the warm-up ends, in milliseconds. Undefined if the network has no warm-up. */
+  warmUpEnd: number | undefined;
   /** The end of the run. Undefined unless the request asked for one. */
   end: RunEnd | undefined;
   /** The result of a network file without `end`. Undefined unless the request asked for it and the run is complete. */

@@ -57,6 +57,7 @@ export function toNetworkMessage(hosted: HostedNetwork): api.Network {
     endTime: hosted.end && toDuration(hosted.end.at),
     recording: hosted.request?.recording,
     verdict: hosted.verdict,
+    warmUpEndTime: hosted.warmUpEnd === undefined ? undefined : toDuration(hosted.warmUpEnd),
   };
 }
 

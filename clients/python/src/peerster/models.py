@@ -686,6 +686,7 @@ class NetworkInfo:
         mobility_range: Range of the network file's ``mobility``. None unless that key gives the nodes positions.
         verdict: Result of a network file without ``end``. None unless the web UI created the network and its run is
             complete.
+        warm_up_end_time: Network time from which the network file's times count, in seconds. None without a warm-up.
     """
 
     name: str
@@ -716,6 +717,7 @@ class NetworkInfo:
     recording: Recording | None = None
     mobility_range: float | None = None
     verdict: Verdict | None = None
+    warm_up_end_time: float | None = None
 
 
 @dataclass(frozen=True)

@@ -913,7 +913,14 @@ export interface Network {
    * The verdict on a network file that has assertions but no `end`. Set only by `CreateNetworkRequest.stop_at_end`, and
    * unset until the run is complete.
    */
-  verdict: Verdict | undefined;
+  verdict:
+    | Verdict
+    | undefined;
+  /**
+   * The network time at which the network file's warm-up ends. The times in the file count from this time. Unset if the
+   * network has no warm-up.
+   */
+  warmUpEndTime: Duration | undefined;
 }
 
 /** The result of a run at the time when `peerster network run` would end it. */
@@ -3390,6 +3397,7 @@ function createBaseNetwork(): Network {
     recording: undefined,
     mobilityRange: undefined,
     verdict: undefined,
+    warmUpEndTime: undefined,
   };
 }
 
@@ -3472,6 +3480,9 @@ export const Network: MessageFns<Network> = {
     }
     if (message.verdict !== undefined) {
       Verdict.encode(message.verdict, writer.uint32(194).fork()).join();
+    }
+    if (message.warmUpEndTime !== undefined) {
+      Duration.encode(message.warmUpEndTime, writer.uint32(202).fork()).join();
     }
     return writer;
   },
@@ -3681,6 +3692,14 @@ export const Network: MessageFns<Network> = {
             message.verdict = Verdict.decode(reader, reader.uint32());
             continue;
           }
+          case 25: {
+            if (tag !== 202) {
+              break;
+            }
+
+            message.warmUpEndTime = Duration.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3757,6 +3776,11 @@ export const Network: MessageFns<Network> = {
         ? globalThis.Number(object.mobility_range)
         : undefined,
       verdict: isSet(object.verdict) ? Verdict.fromJSON(object.verdict) : undefined,
+      warmUpEndTime: isSet(object.warmUpEndTime)
+        ? Duration.fromJSON(object.warmUpEndTime)
+        : isSet(object.warm_up_end_time)
+        ? Duration.fromJSON(object.warm_up_end_time)
+        : undefined,
     };
   },
 
@@ -3834,6 +3858,9 @@ export const Network: MessageFns<Network> = {
     if (message.verdict !== undefined) {
       obj.verdict = Verdict.toJSON(message.verdict);
     }
+    if (message.warmUpEndTime !== undefined) {
+      obj.warmUpEndTime = Duration.toJSON(message.warmUpEndTime);
+    }
     return obj;
   },
 
@@ -3873,6 +3900,9 @@ export const Network: MessageFns<Network> = {
     message.mobilityRange = object.mobilityRange ?? undefined;
     message.verdict = (object.verdict !== undefined && object.verdict !== null)
       ? Verdict.fromPartial(object.verdict)
+      : undefined;
+    message.warmUpEndTime = (object.warmUpEndTime !== undefined && object.warmUpEndTime !== null)
+      ? Duration.fromPartial(object.warmUpEndTime)
       : undefined;
     return message;
   },

@@ -177,6 +177,7 @@ async function startNetwork(hosted: HostedNetwork, policy: ProgramPolicy, signal
   hosted.memory.reserve(estimateTimeline(engine, nodes.length, timeline));
   const { time } = hosted.engine;
   const start = time.now + warmUp;
+  if (warmUp > 0) hosted.warmUpEnd = start;
   if (mobility?.range !== undefined)
     hosted.mobility = new MobilityPositions(hosted, network.paths, { ...mobility, range: mobility.range }, start);
   const endTime = readEndTime(request as CreateNetworkRequest, network.scenario, time.now);

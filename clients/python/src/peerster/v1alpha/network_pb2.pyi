@@ -570,6 +570,7 @@ class Network(_message.Message):
     RECORDING_FIELD_NUMBER: _builtins.int
     MOBILITY_RANGE_FIELD_NUMBER: _builtins.int
     VERDICT_FIELD_NUMBER: _builtins.int
+    WARM_UP_END_TIME_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     """The name of the network, which is unique on its server."""
     engine: Global___NetworkEngine.ValueType
@@ -638,6 +639,12 @@ class Network(_message.Message):
         unset until the run is complete.
         """
 
+    @_builtins.property
+    def warm_up_end_time(self) -> _duration_pb2.Duration:
+        """The network time at which the network file's warm-up ends. The times in the file count from this time. Unset if the
+        network has no warm-up.
+        """
+
     def __init__(
         self,
         *,
@@ -665,10 +672,11 @@ class Network(_message.Message):
         recording: Global___Recording | None = ...,
         mobility_range: _builtins.float | None = ...,
         verdict: Global___Verdict | None = ...,
+        warm_up_end_time: _duration_pb2.Duration | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range", "_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "mobility_range", b"mobility_range", "radio_range", b"radio_range", "recording", b"recording", "time", b"time", "verdict", b"verdict"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range", "_radio_range", b"_radio_range", "create_time", b"create_time", "end_time", b"end_time", "mobility_range", b"mobility_range", "radio_range", b"radio_range", "recording", b"recording", "time", b"time", "verdict", b"verdict", "warm_up_end_time", b"warm_up_end_time"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range", "_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "mobility_range", b"mobility_range", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count", "verdict", b"verdict"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range", "_radio_range", b"_radio_range", "active_fault_count", b"active_fault_count", "cluster", b"cluster", "course", b"course", "create_time", b"create_time", "encrypted", b"encrypted", "end_time", b"end_time", "engine", b"engine", "failure", b"failure", "join", b"join", "link_count", b"link_count", "membership", b"membership", "mobility_range", b"mobility_range", "name", b"name", "node_count", b"node_count", "radio_range", b"radio_range", "recording", b"recording", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "topology", b"topology", "up_node_count", b"up_node_count", "verdict", b"verdict", "warm_up_end_time", b"warm_up_end_time"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__mobility_range: _TypeAlias = _typing.Literal["mobility_range"]  # noqa: Y015
     _WhichOneofArgType__mobility_range: _TypeAlias = _typing.Literal["_mobility_range", b"_mobility_range"]  # noqa: Y015
