@@ -53,12 +53,12 @@ export class MobilityPositions {
     return path?.isPresent === true ? { x: path.x, y: path.y } : undefined;
   }
 
-  private scheduleLeg(node: number, time: number): void {
+  private scheduleLeg(node: number, time: number, wasAbsent = false): void {
     const { engine, closing } = this.hosted;
-    engine.time.at(this.start + time, () => void (closing.aborted || this.recordLeg(node, time)));
+    engine.time.at(this.start + time, () => void (closing.aborted || this.recordLeg(node, time, wasAbsent)));
   }
 
-  private recordLeg(node: number, dueTime: number): void {
+  private recordLeg(node: number, dueTime: number, wasAbsent: boolean): void {
     const { engine, eventLog } = this.hosted;
     if (engine.state(node) === 'removed') return;
     const time = Math.max(dueTime, engine.time.now - this.start);
@@ -70,8 +70,14 @@ export class MobilityPositions {
       isTraveling && !isLeaving
         ? { end: { x: next.x, y: next.y }, duration: toDuration(next.at - time) }
         : { end: isLeaving ? undefined : start, duration: toDuration(0) };
+    // Without this event, a watcher that has missed the absence would assume that the vehicle has waited at the start.
+    if (wasAbsent) eventLog.recordMove(engine.time.now, node, { end: start, duration: toDuration(0) });
     eventLog.recordMove(engine.time.now, node, { start, ...leg });
     if (next !== undefined)
-      this.scheduleLeg(node, Math.min(next.at, this.until, isTraveling ? time + REPEAT_INTERVAL_MS : Infinity));
+      this.scheduleLeg(
+        node,
+        Math.min(next.at, this.until, isTraveling ? time + REPEAT_INTERVAL_MS : Infinity),
+        leg.end === undefined,
+      );
   }
 }

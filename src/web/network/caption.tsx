@@ -37,7 +37,7 @@ export function Caption({ session }: SessionProps) {
       {isHint ? <MousePointerClick /> : <Info />}
       <p role="status">
         {model.now < model.knownSince &&
-          `The events before ${formatTime(model.knownSince)} are no longer available, so the nodes, links and faults are those of that time. `}
+          `The events before ${formatTime(model.knownSince)} are no longer available, so the ${model.radioRange === undefined ? 'nodes' : 'positions'}, links and faults are those of that time. `}
         {text}
       </p>
       <div class="buttons">
@@ -81,8 +81,9 @@ export function RunFacts({ session: { model } }: SessionProps) {
   const info = model.info.value;
   if (info === undefined) return null;
   const facts = [describeShape(info), info.strategy && `Strategy: ${info.strategy}`, `Random seed: ${info.seed}`];
-  const states = model.radioRange === undefined ? [] : model.displayedTopology.states;
-  const unplaced = states.filter((state, node) => state !== 'removed' && model.positionOf(node) === undefined).length;
+  if (info.warmUpEndTime !== undefined)
+    facts.push(`Warm-up: the file's times count from ${formatTime(fromDuration(info.warmUpEndTime))}`);
+  const unplaced = model.unplacedNodes.length;
   if (unplaced > 0) facts.push(`Bottom rows: ${formatCount(unplaced, 'node')} without a position`);
   return <p class="run-facts quiet">{facts.filter(Boolean).join(' · ')}</p>;
 }
@@ -166,8 +167,11 @@ function ResultCallout({ result, end, isReplay, children }: ResultCalloutProps) 
 }
 
 /** @param digest The digest of this network, or undefined until it has been fetched. */
-function describeEnd({ recording }: Network, endTime: number, digest: string | undefined): string {
-  if (recording === undefined) return `The run reached its end at ${formatTime(endTime)}.`;
+function describeEnd({ recording, warmUpEndTime }: Network, endTime: number, digest: string | undefined): string {
+  if (recording === undefined) {
+    const inFile = warmUpEndTime && `, which is ${formatTime(endTime - fromDuration(warmUpEndTime))} after the warm-up`;
+    return `The run reached its end at ${formatTime(endTime)}${inFile ?? ''}.`;
+  }
   const end = `This recording ends at ${formatTime(endTime)}.`;
   if (recording.digest === '' || digest === undefined) return end;
   return digest === recording.digest

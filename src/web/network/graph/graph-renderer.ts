@@ -154,7 +154,8 @@ export class GraphRenderer {
   }
 
   private updateLayout(): void {
-    const { changes, isSelfOrganizing, playback } = this.session.model;
+    const { model } = this.session;
+    const { changes, isSelfOrganizing, playback } = model;
     const hasRemovedNode =
       !playback.isLive.value &&
       this.topology.states.some((state, node) => state !== 'removed' && changes.states[node] === 'removed');
@@ -162,7 +163,7 @@ export class GraphRenderer {
     this.laidOut = hasRemovedNode ? this.topology : changes;
     if (this.laidOut !== previous) this.fit();
     if (this.radio !== undefined) {
-      const placed = this.radio.place(playback.displayedTime.value);
+      const placed = this.radio.place(model.toKnownTime(playback.displayedTime.value));
       if (placed.length !== this.placed.length || placed.some((value, at) => value !== this.placed[at]))
         this.layout.place((this.placed = placed));
       return;
@@ -184,13 +185,16 @@ export class GraphRenderer {
     const used = this.findUsedLinks();
     if (this.linkInputs.hasChanged(this.topology, changes.revision, highlights, link.value, rumor, [...used].join()))
       this.updateLinks(used);
-    if (this.nodeInputs.hasChanged(this.topology, revision, rumor, textComparison.value, highlights, node.value))
+    const unplaced = this.radio?.unplaced ?? [];
+    const looks = [textComparison.value, highlights, node.value, unplaced.join()];
+    if (this.nodeInputs.hasChanged(this.topology, revision, rumor, ...looks))
       this.scene.setNodes({
         states: this.topology.states,
         rumor,
         textComparison: textComparison.value,
         time: playback.displayedTime.value,
         marked: withMember(highlights.nodes, node.value),
+        unplaced: new Set(unplaced),
       });
   }
 

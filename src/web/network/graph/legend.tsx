@@ -56,6 +56,9 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
       )}
       {isCut.includes(false) && <li class="fault degraded">Degraded link</li>}
       {hasStoppedNodes && <li class="off">Crashed or paused</li>}
+      {model.unplacedNodes.length > 0 && (
+        <li class="empty unplaced">{model.hasMovableNodes ? 'Not placed' : 'Off the road or not placed'}</li>
+      )}
     </ul>
   );
 }

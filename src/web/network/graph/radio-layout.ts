@@ -12,6 +12,8 @@ export const RADIO_RANGE_LENGTH = 1.5 * LINK_LENGTH;
 
 /** Converts between the positions of the nodes and the layout, whose y axis points down. */
 export class RadioLayout {
+  /** The nodes that the last call of `place` has put into the rows below the others. */
+  unplaced: readonly number[] = [];
   /** The pointer's position for each node whose drag the model does not reflect yet, in layout units. */
   private readonly dragged = new Map<number, Point>();
   private readonly scale: number;
@@ -30,10 +32,11 @@ export class RadioLayout {
       const position = positions.at(node, time);
       return this.dragged.get(node) ?? (position && { x: position.x * this.scale, y: -position.y * this.scale });
     });
+    this.unplaced = points.flatMap((point, node) => (point === undefined ? node : []));
     const placed = points.filter((point) => point !== undefined);
     const left = placed.reduce((min, { x }) => Math.min(min, x), placed[0]?.x ?? 0);
     const top = placed.reduce((max, { y }) => Math.max(max, y), placed[0]?.y ?? 0) + RADIO_RANGE_LENGTH;
-    const columns = Math.ceil(2 * Math.sqrt(points.length - placed.length));
+    const columns = Math.ceil(2 * Math.sqrt(this.unplaced.length));
     let waiting = 0;
     const nextSpot = (index: number): number[] => [
       left + LINK_LENGTH * (index % columns),

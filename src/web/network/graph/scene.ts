@@ -89,7 +89,7 @@ export class Scene {
 }
 
 const STATES: readonly NodeLifecycleState[] = ['up', 'paused', 'down', 'removed'];
-const NODE_FIELDS = 4;
+const NODE_FIELDS = 5;
 /** Sentinel arrival time for nodes that have not received the rumor. The value is close to the largest 32-bit float. */
 const NEVER = 3e38;
 /** Duration of the pulse that enlarges a node when a rumor arrives, in milliseconds of real time. */
@@ -97,21 +97,23 @@ const PULSE_DURATION_MS = 400;
 
 /**
  * Vertex shader for nodes. A node is filled once the displayed rumor reaches it, and the origin has a distinct color.
- * Paused and crashed nodes are translucent, and crashed nodes also have a red rim.
+ * Paused and crashed nodes are translucent, and crashed nodes also have a red rim. A node without a position is a square.
  */
 const NODE_VERTEX = `
 layout(location=0) in float node; layout(location=1) in float state; layout(location=2) in float reachedAt; layout(location=3) in float look;
+layout(location=4) in float unplaced;
 uniform float time; uniform float pulse; uniform float size; uniform float pixelRatio;
 uniform vec4 empty; uniform vec4 reached; uniform vec4 source; uniform vec4 misled; uniform vec4 down; uniform vec4 outline; uniform vec4 marked;
-out vec4 color; out vec4 rim; out float hollow; out float inside;
+out vec4 color; out vec4 rim; out float hollow; out float inside; out float square;
 void main() {
+  square = unplaced;
   float age = time - reachedAt;
   bool isReached = age >= 0.0;
   float kind = floor(look / 2.0);
   bool isMarked = mod(look, 2.0) > 0.5;
   float swell = isReached ? 1.0 + 0.5 * max(0.0, 1.0 - age / pulse) : 1.0;
   gl_Position = state > 2.5 ? vec4(2, 2, 2, 1) : toScreen(placeOf(node), vec2(0));
-  gl_PointSize = size * swell * (isMarked ? 1.3 : 1.0);
+  gl_PointSize = size * swell * (isMarked ? 1.3 : 1.0) * mix(1.0, 0.6, unplaced);
   inside = 1.0 - (isMarked ? 0.4 : max(0.12, 0.9 * pixelRatio * 4.0 / gl_PointSize));
   hollow = state > 0.5 ? 1.0 : 0.0;
   color = !isReached ? empty : kind == 1.0 ? source : kind == 2.0 ? misled : reached;
@@ -119,9 +121,10 @@ void main() {
 }`;
 
 const NODE_FRAGMENT = `
-in vec4 rim; in float hollow; in float inside;
+in vec4 rim; in float hollow; in float inside; in float square;
 void main() {
-  float away = distance(gl_PointCoord, vec2(0.5)) * 2.0;
+  vec2 offset = abs(gl_PointCoord - 0.5) * 2.0;
+  float away = mix(length(offset), max(offset.x, offset.y), square);
   float edge = 1.0 - smoothstep(0.9, 1.0, away);
   vec4 inner = mix(color, vec4(color.rgb, 0.25), hollow);
   shown = mix(inner, rim, smoothstep(inside - 0.08, inside, away));
@@ -138,6 +141,7 @@ interface NodeLayerData {
   /** Displayed network time, in milliseconds. */
   readonly time: number;
   readonly marked: ReadonlySet<number>;
+  readonly unplaced: ReadonlySet<number>;
 }
 
 /** Draws the nodes as circles. */
@@ -153,7 +157,7 @@ class NodeLayer {
     this.attributes = new Attributes(gl, NODE_FIELDS, false);
   }
 
-  set({ states, rumor, textComparison, time, marked }: NodeLayerData): void {
+  set({ states, rumor, textComparison, time, marked, unplaced }: NodeLayerData): void {
     this.count = states.length;
     this.epoch = rumor?.publishedAt || 0;
     const data = new Float32Array(this.count * NODE_FIELDS);
@@ -164,7 +168,8 @@ class NodeLayer {
         (textComparison.rumor === rumor ? textComparison.isOriginal.get(node) : undefined);
       const reachedAt = Number.isNaN(arrival) || isOriginal === undefined ? NEVER : arrival - this.epoch;
       const kind = node === rumor?.source ? 1 : isOriginal === false ? 2 : 0;
-      data.set([node, STATES.indexOf(state), reachedAt, 2 * kind + (marked.has(node) ? 1 : 0)], node * NODE_FIELDS);
+      const look = 2 * kind + Number(marked.has(node));
+      data.set([node, STATES.indexOf(state), reachedAt, look, Number(unplaced.has(node))], node * NODE_FIELDS);
     });
     this.attributes.set(data);
   }

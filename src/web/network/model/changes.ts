@@ -83,6 +83,8 @@ export class TopologyTrace implements TopologySnapshot {
   faults = new Map<string, Fault>();
   /** The retained changes, oldest first. */
   readonly changes: TopologyChange[] = [];
+  /** Network time before which changes were discarded, in milliseconds. */
+  knownSince = 0;
   /** Incremented whenever the trace changes. */
   revision = 0;
   /** Incremented whenever a node or link may have been added or removed. */
@@ -170,8 +172,8 @@ export class TopologyTrace implements TopologySnapshot {
 
   private dropOldest(): void {
     this.changes.splice(0, MAX_RETAINED_CHANGES / 10);
-    const oldest = this.changes[0]?.at ?? 0;
-    while ((this.gaps[0]?.at ?? Number.POSITIVE_INFINITY) < oldest) this.gaps.shift();
+    this.knownSince = this.changes[0]?.at ?? 0;
+    while ((this.gaps[0]?.at ?? Number.POSITIVE_INFINITY) < this.knownSince) this.gaps.shift();
   }
 }
 

@@ -105,7 +105,9 @@ export class NetworkModel {
   /** Network time of the newest event in the model, in milliseconds. */
   lastEventAt = 0;
   /** Network time before which the server had discarded events when the page opened, in milliseconds. */
-  knownSince = 0;
+  firstEventAt = 0;
+  /** Whether the events before the next event were missed. */
+  private isAfterGap = false;
   /** Number of events that the server discarded before the UI could read them. */
   readonly missed = signal(0);
   /**
@@ -123,6 +125,16 @@ export class NetworkModel {
   get startTime(): number {
     const first = this.rumors.newest.findLast(({ publishedAt }) => publishedAt >= 0);
     return Math.min(this.playback.startTime, first?.publishedAt ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Network time before which the state of the network is unknown, in milliseconds. */
+  get knownSince(): number {
+    return Math.max(this.firstEventAt, this.changes.knownSince, this.positions.knownSince);
+  }
+
+  /** Returns the nearest time whose state is known. Links and positions must be of the same time to fit each other. */
+  toKnownTime(time: number): number {
+    return Math.max(time, this.knownSince);
   }
 
   /** Whether the nodes join through seed nodes and choose their own neighbors. */
@@ -162,12 +174,12 @@ export class NetworkModel {
 
   /** The topology for the WebGL graph. During a seek or a replay, the graph follows the exact playback position. */
   get renderedTopology(): TopologySnapshot {
-    return this.isLive ? this.displayedTopology : this.changes.at(this.playback.displayedTime.value);
+    return this.isLive ? this.displayedTopology : this.changes.at(this.toKnownTime(this.playback.displayedTime.value));
   }
 
   /** The topology at the throttled playback position. Reading this subscribes a component to `version`. */
   get displayedTopology(): TopologySnapshot {
-    return this.changes.at(this.now);
+    return this.changes.at(this.toKnownTime(this.now));
   }
 
   /**
@@ -185,7 +197,15 @@ export class NetworkModel {
 
   /** Returns the position of a node at the displayed time, or undefined if it has no position or has been removed. */
   positionOf(node: number): Point | undefined {
-    return this.displayedTopology.states[node] === 'removed' ? undefined : this.positions.at(node, this.now);
+    return this.displayedTopology.states[node] === 'removed'
+      ? undefined
+      : this.positions.at(node, this.toKnownTime(this.now));
+  }
+
+  /** The nodes that have no position at the displayed time. Empty if the network has no positions at all. */
+  get unplacedNodes(): readonly number[] {
+    const states = this.radioRange === undefined ? [] : this.displayedTopology.states;
+    return states.flatMap((state, node) => (state !== 'removed' && this.positionOf(node) === undefined ? node : []));
   }
 
   /** Reports whether a rumor has been published by the displayed time, and a running node does not have it. */
@@ -203,7 +223,7 @@ export class NetworkModel {
     for (const { name, state, position } of nodes) {
       const node = this.nodes.intern(name);
       states[node] = STATES[state];
-      if (position !== undefined) this.positions.setReported(node, position);
+      this.positions.setReported(node, position);
     }
     this.changes.setSnapshot(fromDuration(network?.time), {
       states: Array.from(states, (state) => state ?? 'removed'),
@@ -225,13 +245,15 @@ export class NetworkModel {
     this.changes.addGap(this.lastEventAt);
     this.members.addGap(this.lastEventAt);
     this.rumors.onMissed();
-    this.positions.onMissed();
+    this.isAfterGap = true;
   }
 
   /** Applies an event. Packets after the end of the run are ignored, because they would replace those of the run. */
   add(event: NetworkEvent): void {
     const { node: name, payload } = event;
     const [at, offset] = [fromDuration(event.time), Number(event.offset)];
+    if (this.isAfterGap && this.radioRange !== undefined) this.positions.restartAt(at);
+    this.isAfterGap = false;
     if (at > this.playback.limit && payload.case === 'packet') return;
     this.lastEventAt = Math.max(this.lastEventAt, at);
     const node = name === '' ? -1 : this.nodes.intern(name);

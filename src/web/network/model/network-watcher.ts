@@ -141,7 +141,7 @@ export class NetworkWatcher {
       try {
         if (this.isVisible.value) await this.watch(AbortSignal.any([this.stop, connection.signal]));
       } catch (error) {
-        if (connection.signal.reason !== TAB_HIDDEN) this.onError(error);
+        if (connection.signal.reason !== TAB_HIDDEN) await this.onError(error);
       } finally {
         unsubscribe();
         this.model.isWatched = false;
@@ -184,7 +184,7 @@ export class NetworkWatcher {
     const { model } = this;
     if (events.length > 0) this.receivedAt = fromDuration(events.at(-1)?.time);
     const [first] = events;
-    if (first !== undefined && !this.hasEvents && first.offset > 1n) model.knownSince = fromDuration(first.time);
+    if (first !== undefined && !this.hasEvents && first.offset > 1n) model.firstEventAt = fromDuration(first.time);
     this.hasEvents ||= first !== undefined;
     const isPacket = ({ payload }: NetworkEvent): boolean => payload.case === 'packet';
     // Packets bypass the update queue so that they are drawn immediately.
@@ -247,18 +247,18 @@ export class NetworkWatcher {
     this.receivedAt = Number.POSITIVE_INFINITY;
   }
 
-  private onError(error: unknown): void {
+  private async onError(error: unknown): Promise<void> {
     if (this.isStopped) return;
     // Any other kind of error indicates a bug in the web UI.
     if (!(error instanceof ConnectError)) console.error(error);
     const { code } = ConnectError.from(error);
-    if (code === Code.NotFound)
+    if (code === Code.OutOfRange) {
+      // The server has discarded the events at the resume position, so continue with the oldest retained event.
+      this.resumeToken = '';
+      await this.model.enqueueUpdate(() => this.model.onMissed(0));
+    } else if (code === Code.NotFound)
       this.state.value = { kind: 'ended', reason: `network "${this.network}" does not exist` };
     else this.state.value = { kind: isPermanentError(error) ? 'ended' : 'lost', reason: describeError(error) };
-    // OUT_OF_RANGE means that the resume position is no longer retained, so restart from the oldest retained event.
-    if (code !== Code.OutOfRange) return;
-    this.resumeToken = '';
-    this.model.onMissed(0);
   }
 }
 

@@ -13,39 +13,52 @@ interface Move {
   readonly duration: number;
 }
 
-/** Maximum number of moves to retain for each node. The older half is discarded when the limit is exceeded. */
-const MAX_RETAINED_MOVES = 2_000;
+/** Maximum number of moves to retain. The older half of the period is discarded when the limit is exceeded. */
+export const MAX_RETAINED_MOVES = 200_000;
 
-/** Records the moves of each node, and interpolates its position at any time. */
+/** Records the moves of each node, and interpolates its position at any time from `knownSince` on. */
 export class PositionTrace {
+  /** Network time before which moves were discarded or missed, in milliseconds. */
+  knownSince = 0;
   private readonly moves = new Map<number, Move[]>();
+  private count = 0;
   /** The positions in the server's latest snapshot. They apply to the nodes whose moves the server has discarded. */
-  private readonly reported = new Map<number, Point>();
+  private readonly reported = new Map<number, Point | undefined>();
 
-  setReported(node: number, position: Point): void {
+  setReported(node: number, position: Point | undefined): void {
     this.reported.set(node, position);
   }
 
   add(node: number, move: Move): void {
     const moves = this.moves.get(node) ?? [];
     this.moves.set(node, moves);
-    if (moves.push(move) > MAX_RETAINED_MOVES) moves.splice(0, MAX_RETAINED_MOVES / 2);
+    moves.push(move);
+    if (++this.count <= MAX_RETAINED_MOVES) return;
+    this.knownSince = (this.knownSince + move.at) / 2;
+    for (const each of this.moves.values()) this.count -= each.splice(0, indexAt(each, this.knownSince)).length;
   }
 
-  /** Discards all moves after events were missed, because a missed move may have replaced them. */
-  onMissed(): void {
+  /** Discards all moves, because a move that was missed before the given time may have replaced them. */
+  restartAt(time: number): void {
     this.moves.clear();
+    this.count = 0;
+    this.knownSince = time;
   }
 
   /** Returns the position of a node at a time, or undefined if the node had no position then. */
   at(node: number, time: number): Point | undefined {
     const moves = this.moves.get(node);
     if (moves === undefined) return this.reported.get(node);
-    const move = moves[lowerBound(0, moves.length, (index) => (moves[index] as Move).at <= time) - 1];
+    const move = moves[indexAt(moves, time)];
     if (move === undefined) return moves[0]?.start;
     const { at, end, start = end, duration } = move;
     if (time >= at + duration || start === undefined || end === undefined) return end;
     const progress = (time - at) / duration;
     return { x: start.x + (end.x - start.x) * progress, y: start.y + (end.y - start.y) * progress };
   }
+}
+
+/** Returns the index of the last move that began at or before a time, or -1 if there is none. */
+function indexAt(moves: readonly Move[], time: number): number {
+  return lowerBound(0, moves.length, (index) => (moves[index] as Move).at <= time) - 1;
 }
