@@ -64,5 +64,7 @@ test('the header of the member table does not break within a word', async ({ pag
       }),
     );
     expect(lines).toEqual([1, 1, 1, 1]);
+    const { x, width: tableWidth } = (await page.locator('.membership table').boundingBox())!;
+    expect(x + tableWidth).toBeLessThan(width);
   }
 });

@@ -123,6 +123,8 @@ describe('coverageOf and describeCoverage', () => {
   test('the best case omits an unreachable node, and is unknown if the server no longer lists a running node', () => {
     const rumor = spread();
     rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, Number.POSITIVE_INFINITY);
+    expect(coverageOf(rumor, UP).bound, 'the delivery to D shows that the bounds are outdated').toBeUndefined();
+    rumor.arrivals[D] = Number.NaN;
     expect(coverageOf(rumor, UP).bound?.times).toEqual([0, 5, 5]);
     rumor.earliest[D] = Number.NaN;
     expect(coverageOf(rumor, UP).bound).toBeUndefined();
