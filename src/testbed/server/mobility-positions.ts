@@ -71,7 +71,8 @@ export class MobilityPositions {
         ? { end: { x: next.x, y: next.y }, duration: toDuration(next.at - time) }
         : { end: isLeaving ? undefined : start, duration: toDuration(0) };
     // Without this event, a watcher that has missed the absence would assume that the vehicle has waited at the start.
-    if (wasAbsent) eventLog.recordMove(engine.time.now, node, { end: start, duration: toDuration(0) });
+    if (wasAbsent)
+      eventLog.recordMove(engine.time.now, node, { start: undefined, end: start, duration: toDuration(0) });
     eventLog.recordMove(engine.time.now, node, { start, ...leg });
     if (next !== undefined)
       this.scheduleLeg(

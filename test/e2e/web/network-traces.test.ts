@@ -1,4 +1,5 @@
 // Browser tests for networks that follow a trace: the upload, the positions in the past, and a page that falls behind.
+// cspell:ignore requestfailed
 
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
