@@ -406,9 +406,12 @@ describe('peerster network check', () => {
     expect((await network('check', path)).io.stdout).toContain(': 8 nodes, emulated;');
   });
 
-  test('network check rejects a binary network file with an error that names the file', async () => {
-    const { status, io } = await network('check', file('packed.yaml', Buffer.from([0x1f, 0x8b, 8, 0])));
-    expect([status, io.stderr]).toEqual([2, expect.stringMatching(/packed\.yaml: not UTF-8 text; save it as UTF-8/)]);
+  test.each([
+    [[0xff, 0xd8, 0xff, 0], 'not UTF-8 text; save it as UTF-8'],
+    [[0x1f, 0x8b, 8, 0], 'compressed with gzip; decompress it first'],
+  ])('network check rejects the binary network file %j with an error that names the file', async (bytes, reason) => {
+    const { status, io } = await network('check', file('packed.yaml', Buffer.from(bytes)));
+    expect([status, io.stderr]).toEqual([2, expect.stringContaining(`packed.yaml: ${reason}`)]);
   });
 
   test('network check prints a summary of a valid network file', async () => {
