@@ -43,7 +43,7 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
       }
     >
       {rumor.text !== '' && <p class="text payload">{rumor.text}</p>}
-      <p class="spread quiet">{describeCoverage(coverage, age)}</p>
+      <p class="spread quiet">{rumor.isComplete ? describeCoverage(coverage, age) : 'Loading the arrival times…'}</p>
       <CoverageChart coverage={coverage} age={age} onSeek={(to) => model.playback.seek(rumor.publishedAt + to)} />
     </Card>
   );
@@ -63,7 +63,7 @@ export function useArrivals({ model, watcher }: NetworkSession, rumor: TrackedRu
     const fetchBounds = (): void => void watcher.readArrivals(rumor.origin, rumor.id).catch(() => {});
     const timer = setTimeout(fetchBounds, FETCH_DELAY_MS);
     return () => clearTimeout(timer);
-  }, [watcher, rumor, revision, isLive, rumor?.hasBeatenBound]);
+  }, [watcher, rumor, revision, isLive, rumor?.hasBeatenBound, rumor?.isComplete]);
 }
 
 /**

@@ -170,6 +170,30 @@ test('the best case is never worse than the result while new links appear', asyn
   await summary.getByText(/Delivered to ([2-6]) of 7 .* could have reached \1\./).waitFor();
 });
 
+test('the message panel states no count until the arrivals are known', async ({ server: { url }, page }) => {
+  await call(url, 'CreateNetwork', {
+    name: 'cars',
+    networkFile: 'mobility: { range: 500, step: 1 s, move: { positions: fcd.xml } }\nsettings: { antiEntropy: 0 }',
+    files: { 'fcd.xml': Buffer.from(floatingCarData(21, 3_601)).toString('base64') },
+  });
+  for (const text of ['older', 'newer'])
+    await callApi(url, 'NodeService/SendMessage', { text }, { 'peerster-network': 'cars', 'peerster-node': 'v0' });
+  // The server discards the events of both messages, and the page opens with the arrivals of only the newer one.
+  await call(url, 'Advance', { duration: '3600s' });
+  const { promise: isReleased, resolve: release } = Promise.withResolvers<void>();
+  let requests = 0;
+  await page.route('**/GetRumor', (route) =>
+    ++requests === 1 ? route.continue() : isReleased.then(() => route.continue()),
+  );
+  await page.goto(url);
+  await page.locator('.rumors').getByText('older').click();
+  await page.locator('.payload', { hasText: 'older' }).waitFor();
+  const summary = page.locator('.spread');
+  expect(await summary.textContent()).toBe('Loading the arrival times…');
+  release();
+  await summary.getByText(/^Delivered to (?:all|[1-9])/).waitFor();
+});
+
 test("the page relates its times to the file's times, which count from the warm-up", async ({ server, page }) => {
   await call(server.url, 'CreateNetwork', CARS);
   await call(server.url, 'Advance', { duration: '20s' });
