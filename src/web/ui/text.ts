@@ -76,9 +76,12 @@ function formatVirtual(date: Date): string {
   return formatTime(date.getTime() - VIRTUAL_EPOCH_MS);
 }
 
+/** Matches a first letter, except in a node's name: a word with a digit, or the subject of "is down" or "is paused". */
+const FIRST_LETTER = /^(?![\w-]*\d|\S+ is (?:down|paused)\b)[a-z]/;
+
 /** Capitalizes an error message and ends it with a period, so that it can be displayed on its own. */
 export function asSentence(message: string): string {
-  return message.replace(/^[a-z]/, (letter) => letter.toUpperCase()).replace(/(?<![.?!])$/, '.');
+  return message.replace(FIRST_LETTER, (letter) => letter.toUpperCase()).replace(/(?<![.?!])$/, '.');
 }
 
 /** Truncates a string to `maxLength` code points and appends an ellipsis if anything was removed. */
