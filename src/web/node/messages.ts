@@ -60,10 +60,10 @@ export class Inbox {
 
   /** @param key Identifies the node in the browser's storage, where the read markers and the drafts are persisted. */
   constructor(private readonly key: string) {
-    const restore = <T>(name: string, empty: T): Signal<T> =>
-      storedSignal(`peerster.${name}:${key}`, (stored) => (stored ?? empty) as T, 'sessionStorage');
-    this.draftTopic = restore('draft-topic', '');
-    this.savedDrafts = restore<[string, string][]>('drafts', []);
+    const restore = <T>(name: string, read: (stored: unknown) => T): Signal<T> =>
+      storedSignal(`peerster.${name}:${key}`, read, 'sessionStorage');
+    this.draftTopic = restore('draft-topic', (stored) => (typeof stored === 'string' ? stored : ''));
+    this.savedDrafts = restore('drafts', (stored) => [stored].flat().filter(isSavedDraft));
     for (const [partner, text] of this.savedDrafts.peek())
       this.conversationWith(partner || undefined).draft.value = text;
     this.selectedPartner.subscribe(() => void (this.search.value = ''));
@@ -235,6 +235,10 @@ export class Inbox {
     for (const conversation of this.byPartner.values()) conversation.readMarker = 0n;
     for (const [partner, offset] of seen) this.conversationWith(partner || undefined).readMarker = offset;
   }
+}
+
+function isSavedDraft(value: unknown): value is readonly [partner: string, text: string] {
+  return Array.isArray(value) && typeof value[0] === 'string' && typeof value[1] === 'string';
 }
 
 /** Returns the other party of a private message, or undefined for a public message. */

@@ -445,3 +445,10 @@ describe('MessageWatcher', () => {
     expect(watcher.state.value).toEqual({ kind: 'ended', reason: 'ann has been removed from the network' });
   });
 });
+
+test.each(['{"a":1}', '7', '[null,["bob",7]]'])('Inbox opens without drafts if the stored ones are %s', (stored) => {
+  vi.stubGlobal('sessionStorage', { getItem: () => stored });
+  const inbox = new Inbox('ann');
+  vi.unstubAllGlobals();
+  expect([inbox.draftTopic.value, inbox.conversationWith('bob').draft.value]).toEqual(['', '']);
+});
