@@ -44,6 +44,10 @@ WRONG_STORES = {
     ),
     "sends reliable messages": ("test_one_client", {"best_effort=True": "best_effort=server == self.app.name"}),
     "gives up": ("test_long_outage", {RETRY: f"self.app.time() < start + 20 and {RETRY}", **START}),
+    "retries quickly, and gives up late": (
+        "test_long_outage",
+        {RETRY: "self.app.time() < start + 100 and self.app.call_later(0.05, send)", **START},
+    ),
     "a timeout means success": (
         "test_long_outage",
         {RETRY: f"{RETRY} if self.app.time() < start + 20 else self.phases.pop(phase)[1](self.read(key))", **START},

@@ -333,7 +333,11 @@ class Cluster:
         self.network.restart([each for each in self.servers if each != survivor])
 
     def outlast_timeouts(self):
-        """Runs for two minutes of virtual time, or less if the store's timers would take too much real time."""
+        """Stalls the servers for two minutes, and runs them for two more, or less if that takes too much real time."""
+        self.run(0.5)
+        stalled = self.network.pause(list(self.instances))
+        self.run(120)
+        self.network.resume(stalled)
         handlers = itertools.count()
         self.run(120, until=lambda: next(handlers) > 1000)
 
