@@ -37,6 +37,9 @@ def grade(submission: Path) -> tuple[float | None, str]:
             if (process := subprocess.run(command, capture_output=True, text=True)).returncode:
                 return None, f"needs review: {process.stderr}"
             result = json.loads((results / "results.json").read_text(encoding="utf-8"))
+            names = {each.name for each in options.handout.glob("*.py")}
+            if not result["score"] and names.isdisjoint(each.name for each in entries):
+                return 0, "needs review: the starter file is missing, renamed or in a subdirectory"
             return result["score"], result["output"]
         except Exception as error:  # For example, the archive is damaged. The other submissions are still graded.
             return None, f"needs review: {error}"

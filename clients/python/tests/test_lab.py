@@ -182,14 +182,23 @@ def test_the_total_deadline_leaves_a_result_that_needs_review(tmp_path: Path) ->
     assert "needs review" in output and (results["score"], results["output"]) == (0, output.strip())
 
 
+def test_a_deadline_that_is_no_number_is_refused(tmp_path: Path) -> None:
+    command = [LAB / "run_autograder", LAB / "chat/handout", tmp_path, tmp_path]
+    process = subprocess.run(command, env=shell_environment(LAB_SECONDS="5m"), capture_output=True, text=True)
+    assert process.returncode == 2 and process.stderr.startswith('invalid LAB_SECONDS value "5m"')
+
+
 def test_a_class_gets_one_table(tmp_path: Path) -> None:
     test = "@pytest.mark.points(5)\ndef test_a(): exec(open(os.environ['LAB_SUBMISSION'] + '/a.py').read())"
     for path, text in {
         "handout/test_a.py": f"import os, pytest\n{test}",
+        "handout/a.py": "",
         "class/=Zoë, Ann/a.py": "",
         "class/bob/a.py": "assert False",
         "class/cy/a.py": "os._exit(0)",
         "class/eve.zip": "damaged",
+        "class/fay/lab/a.py": "",
+        "class/fay/report.txt": "",
         "class/.DS_Store": "",
         "dee/lab/a.py": "",
         "dee/__MACOSX/a": "",
@@ -207,6 +216,7 @@ def test_a_class_gets_one_table(tmp_path: Path) -> None:
             ["cy", "0", "yes"],
             ["dee.zip", "5", "no"],
             ["eve.zip", "", "yes"],
+            ["fay", "0", "yes"],
         ]
 
 
