@@ -114,3 +114,11 @@ describe('parseFileErrors', () => {
     expect(parseFileErrors('there is a network "x" already')).toEqual([]);
   });
 });
+
+test('a second upload replaces the network file that was generated for the first', () => {
+  const bytes = new TextEncoder().encode('0 CONN a b up\n');
+  const first = addFiles(DEFAULT_DRAFT, [{ name: 'wrong.txt', bytes }]);
+  const second = addFiles(first, [{ name: 'right.txt', bytes }]);
+  expect(second.text).toBe(first.text.replace('wrong.txt', 'right.txt'));
+  expect(second.text).toContain('right.txt');
+});

@@ -62,7 +62,7 @@ export function addFiles(draft: FileDraft, files: readonly UploadedFile[]): File
   const referencedFiles = files.filter((file) => !isYaml(file));
   const text = network === undefined ? draft.text : new TextDecoder().decode(network.bytes);
   const [first] = referencedFiles;
-  const isUnedited = text.trim() === '' || Object.values(TEMPLATES).includes(text);
+  const isUnedited = text.trim() === '' || Object.values({ ...TEMPLATES, ...draft.generated }).includes(text);
   const generated = isUnedited && first !== undefined && networkFilesFor(first);
   return {
     ...(generated ? { text: generated[guessKind(first)], generated } : { text }),
