@@ -37,9 +37,9 @@ export function formatReadmeResults(results: Results): string {
   const failure = mediansOf(failures);
   const test = mediansOf(wholeTest);
   const cluster = mediansOf(newCluster);
-  return `- **A crash pauses deliveries only briefly.** In a cluster of five servers, a subscriber receives nothing for ${failure('relay.pause.peerster')} ms after the server that relays its messages is killed, compared with ${failure('leader.pause.jetstream')} ms in JetStream, which must elect a new leader to keep its total order.
-- **Emulated tests are fast.** A Go test that starts five nodes, delivers 100 messages and restarts one node takes ${test('total.warm-emulated')} ms in a warmed-up emulator and ${test('total.first-emulated')} ms in a new one, compared with ${test('total.nats')} ms for five core NATS processes.
-- **Real processes are slow to test with.** With one process for each node, the same test takes ${test('total.peerster')} ms and ${test('memory.peerster')} MB of memory in total, compared with ${test('total.nats')} ms and ${test('memory.nats')} MB for core NATS.
+  return `- **A crash pauses deliveries only briefly.** In a cluster of five servers, a subscriber receives nothing for ${failure('relay.pause.peerster')} ms after the server that relays its messages is killed, compared with ${failure('leader.pause.jetstream')} ms after JetStream's leader is killed. JetStream must elect a new leader because it puts all messages in one order, which Peerster does not do.
+- **Emulated tests are fast.** A Go test that starts five nodes, delivers 100 messages and restarts one node takes ${test('total.warm-emulated')} ms in an emulator that has already run other tests, compared with ${test('total.nats')} ms for the same steps with five core NATS processes. As the first test, which must also start the emulator, it takes ${test('total.first-emulated')} ms.
+- **Real processes are slow to test with.** With five Peerster processes instead of the emulator, that test takes ${test('total.peerster')} ms and ${test('memory.peerster')} MB of memory in total, compared with ${test('total.nats')} ms and ${test('memory.nats')} MB for core NATS.
 - **Single calls are slow.** If a client publishes one message per call and waits for each response, five newly started nodes deliver ${cluster('rate.peerster')} messages per second, compared with ${cluster('rate.jetstream')} for JetStream.`;
 }
 
