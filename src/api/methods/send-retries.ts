@@ -79,7 +79,10 @@ export class SendRetries {
   }
 }
 
-/** Returns the hash that tells a retry from another request with the same ID. Logs store it, so it must not change. */
+/**
+ * Returns the hash that distinguishes a retry from another request with the same ID. Logs store the hash, so it must
+ * not change.
+ */
 function hashMessages({ messages, destination }: PublishRequest): number {
   // The separator is an unpaired surrogate, which a valid message cannot contain.
   const text = messages.map(contentKey).join('\uD800');

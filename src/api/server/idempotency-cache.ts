@@ -7,7 +7,7 @@ import { apiError } from '../api-error.js';
 
 interface CacheOptions<Result> {
   readonly capacity?: number;
-  /** What a request contains, for error messages. */
+  /** Name of a request's content in error messages. The default is "message". */
   readonly subject?: string;
   /** The map that holds the results, if they must outlive the cache object. */
   readonly entries?: Map<string, CachedRequest<Result>>;

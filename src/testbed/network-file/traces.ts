@@ -61,7 +61,7 @@ const UNIT_NAMES: ReadonlyMap<string, string> = new Map(
   Object.entries({ microsecond: 'us', millisecond: 'ms', sec: 's', second: 's', minute: 'min', hour: 'h', day: 'd' }),
 );
 
-/** What a network file states about a trace, next to its path. */
+/** The keys that a network file can set next to the path of a trace. */
 export interface TraceOptions {
   /** The names of a table's columns, which replace its header. */
   readonly columns?: readonly string[] | undefined;

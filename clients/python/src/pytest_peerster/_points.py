@@ -44,7 +44,7 @@ def read_points(item: pytest.Item) -> Points | None:
 
 
 def _is_foreign_marker(config: pytest.Config) -> bool:
-    """Returns whether the project has registered a ``points`` marker of its own, and does not use it for grades."""
+    """Returns whether the project has registered its own ``points`` marker, and does not use it for grades."""
     count = sum(re.match(r"\s*points\s*([(:]|$)", line) is not None for line in config.getini("markers"))
     return count > 1 and not config.getoption("--peerster-grades")
 

@@ -75,7 +75,7 @@ function* absentSenders(scenario: Scenario): Generator<string> {
 function* partialPaths(scenario: Scenario): Generator<string> {
   const { movements = [], until = 0 } = scenario.mobility ?? {};
   for (const movement of movements) {
-    // Only these formats should list each node throughout, even while the node stands still.
+    // Only these formats should list each node throughout, even while the node is not moving.
     if (movement.kind !== 'scripted' || (movement.trace !== 'table' && movement.trace !== 'ONE')) continue;
     const spans = movement.paths.map(({ node, waypoints }) => ({
       node,
@@ -90,6 +90,6 @@ function* partialPaths(scenario: Scenario): Generator<string> {
     const partial = spans.filter(({ from, to }) => from > 0 || to < end);
     const [first] = partial;
     if (first !== undefined)
-      yield `the positions of ${partial.length} of ${spans.length} nodes cover only part of the trace (for example, ${first.node} from ${first.from} to ${first.to} ms); nodes stand still and keep gossiping before their first and after their last position; use a churn trace to take them down at those times`;
+      yield `the positions of ${partial.length} of ${spans.length} nodes cover only part of the trace (for example, ${first.node} from ${first.from} to ${first.to} ms); nodes stay in place and keep gossiping before their first and after their last position; use a churn trace to take them down at those times`;
   }
 }

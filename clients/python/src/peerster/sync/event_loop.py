@@ -200,7 +200,7 @@ class _Invocation:
     def send_best_effort(
         self, node: object, destination: str, payload: str | bytes, call: Callable[[], Result[SentMessage]]
     ) -> SentMessage:
-        """Only the node can tell whether it accepts a destination and a kind of payload, so the first send is a call."""
+        """Only the node can validate a destination and a kind of payload, so the first such send is a call."""
         loop, app = self._loop, self._loop._apps.get(self.task_id)
         size = len(payload.encode() if isinstance(payload, str) else payload)
         if app is None or node is not app.node or loop._virtual_start is None or not 0 < size <= _MAX_PAYLOAD_BYTES:
