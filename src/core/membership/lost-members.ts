@@ -42,6 +42,10 @@ export class LostMembers {
     private readonly onExpired: (address: RejoinAddress) => void,
   ) {}
 
+  get isEmpty(): boolean {
+    return this.lost.size === 0;
+  }
+
   /** Adds an address as the most recent loss. Without `member`, the address keeps any member that was lost there. */
   add(contact: Contact, member?: Identity, seenAt = this.context.wallTime): void {
     const { now, wallTime, settings, outbox } = this.context;

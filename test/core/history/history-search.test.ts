@@ -24,6 +24,8 @@ function startSearch() {
   const dialed: number[] = [];
   const overlay = {
     knowsAllMembers: true,
+    firstLinkAt: 0,
+    selection: { hasReachedAllAddresses: true },
     listLinkCandidates: () => MEMBERS.map(({ port }) => ({ name: `n${port}`, epoch: String(port) })),
     findLinkCandidate: (epoch: string) => ({ epoch }),
     neighborOf: (epoch: string) => peer(Number(epoch)),
@@ -166,6 +168,16 @@ test('a search waits for missing member records, but only for historyTimeout', (
   survey();
   expect(conclude(10, [1])).toBe(false);
   searches.fire((context.now += DEFAULT_SETTINGS.historyTimeout));
+  expect(conclude(10, [1])).toBe(true);
+});
+
+test('a search waits for an unreached address, but only for historyTimeout after the first member link', () => {
+  const { context, overlay, searches, survey, conclude } = startSearch();
+  overlay.selection.hasReachedAllAddresses = false;
+  context.now = DEFAULT_SETTINGS.historyTimeout - 1;
+  survey();
+  expect(conclude(10, [1])).toBe(false);
+  searches.fire(++context.now);
   expect(conclude(10, [1])).toBe(true);
 });
 

@@ -26,8 +26,10 @@ async function publishHistory(seed: number, added: readonly number[], isEncrypte
   return cluster;
 }
 
-function addMember({ network }: EmulatedCluster, settings: Partial<Settings>): Promise<number> {
-  return network.add({ name: `n${network.names.length}`, settings });
+function addMember({ faults, network }: EmulatedCluster, settings: Partial<Settings>): Promise<number> {
+  const name = `n${network.names.length}`;
+  faults.addNode(name);
+  return network.add({ name, settings });
 }
 
 /** Returns the gaps in a node's log as `first-last`, and the number of messages. */
@@ -100,6 +102,25 @@ describe('a joiner whose neighbors have discarded history', () => {
       expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: ['1-50'], messages: RETAINED });
       for (const node of cluster.running)
         expect(cluster.network.node(node).neighbors.length, replayHint(seed)).toBe(cluster.neighborsOf(node).length);
+    }
+  });
+
+  test('waits for its seed node if its first member link leads to an isolated member', async () => {
+    for (const seed of seeds(3)) {
+      const cluster = new EmulatedCluster({ seed, nodes: 2 });
+      const isolated = await addMember(cluster, { maxLogEntries: RETAINED });
+      cluster.run(2_000);
+      cluster.runPublishing(3_000, MESSAGES, [1]);
+      cluster.run(1_000);
+      const heal = cluster.partition([0, 1]);
+      cluster.run(5_000);
+      const joiner = await addMember(cluster, {});
+      cluster.network.act(joiner, ({ membership }) => membership?.join([`n${isolated}`]));
+      cluster.run(1_000);
+      expect(cluster.neighborsOf(joiner), replayHint(seed)).toEqual([isolated]);
+      heal();
+      cluster.run(10_000);
+      expect(historyOf(cluster, joiner), replayHint(seed)).toEqual({ gaps: [], messages: MESSAGES });
     }
   });
 
