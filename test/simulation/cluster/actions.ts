@@ -89,10 +89,10 @@ function publishBurst(swarm: Swarm, node: number): void {
   const { features } = swarm;
   const count = swarm.publishedCount < MAX_BURST_MESSAGES ? 40 + swarm.random.below(160) : 1;
   // The backlog is a quarter of the log. A tiny backlog lets a node publish only one or two messages per round trip,
-  // and healing would not last long enough.
+  // and healing would not last long enough. With a backlog of one message, each lost datagram also costs a timeout.
   const { maxLogEntries, maxLogBytes } = swarm.network.node(node).settings;
   const hasLongDelays = features.has('jitter') || features.has('delay steps');
-  const isSlow = hasLongDelays && (maxLogEntries < 16 || maxLogBytes < 20_000);
+  const isSlow = maxLogEntries <= 4 || (hasLongDelays && (maxLogEntries < 16 || maxLogBytes < 20_000));
   if (!isSlow) return publish(swarm, node, count);
   const limitedCount = Math.min(count, Math.max(1, MAX_SLOW_BURST_MESSAGES - swarm.slowBurstCount));
   swarm.slowBurstCount += limitedCount;

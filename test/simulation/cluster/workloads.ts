@@ -73,7 +73,7 @@ export class Workloads {
     const core = network.node(node);
     let isDiskFull = false;
     // In the course mode, a discovery has only two network-wide floods, so packet loss or a long path can defeat it.
-    let retriesLeft = this.isStrict && this.features.has('course mode') ? MAX_COURSE_RETRIES : 0;
+    let retriesLeft = this.features.has('course mode') ? MAX_COURSE_RETRIES : 0;
     let hasCausedSearch = false;
     const send = (): void => {
       if (network.state(node) !== 'up' || network.node(node) !== core) return;
