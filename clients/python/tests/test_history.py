@@ -1,7 +1,7 @@
 """Tests the linearizability checker. `make verify CHECK=linearizability` also compares it with Porcupine."""
 
-from collections import Counter
-from dataclasses import replace
+from collections import Counter, deque
+from dataclasses import dataclass, replace
 from math import inf
 from typing import Any
 
@@ -124,7 +124,15 @@ def test_equal_objects_are_searched_once(monkeypatch: pytest.MonkeyPatch) -> Non
     assert not is_linearizable(history)
 
 
-@pytest.mark.parametrize("wrap", [lambda item: item, lambda item: {"item": [item]}])
+@dataclass(slots=True)
+class Box:
+    item: Any
+
+
+WRAPPERS = [lambda item: item, lambda item: {"item": [item]}, lambda item: deque([item]), Box]
+
+
+@pytest.mark.parametrize("wrap", WRAPPERS)
 def test_markers_and_arguments_keep_their_identity(wrap: Any) -> None:
     empty, first, second = object(), Tally(), Tally()
     for popped in first, second:
@@ -132,6 +140,70 @@ def test_markers_and_arguments_keep_their_identity(wrap: Any) -> None:
         history.begin("a", "push", wrap(first))()
         history.begin("a", "pop")(wrap(popped))
         assert is_linearizable(history) == (popped is first)
+
+
+@pytest.mark.parametrize("wrap", WRAPPERS)
+@pytest.mark.parametrize("create", [Tally, object])
+@pytest.mark.parametrize("model", [register, lambda *call: register(*call)])
+def test_an_object_in_the_initial_state_keeps_its_identity(wrap: Any, create: Any, model: Any) -> None:
+    first, second = create(), create()
+    for name, arguments, result, verdict in [
+        ("get", [], wrap(first), True),
+        ("get", [], wrap(second), False),
+        ("cas", [wrap(first), 1], True, True),
+        ("cas", [wrap(second), 1], True, False),
+    ]:
+        history = History(lambda: 0, model, wrap(first))
+        history.begin("a", "cas", 0, 1)(False)
+        history.check()
+        history.begin("a", name, *arguments)(result)
+        assert is_linearizable(history) == verdict
+
+
+def test_a_marker_within_the_initial_state_is_not_copied() -> None:
+    empty = object()
+    history = History(lambda: 0, lambda cells, _: (cells, cells[0] is empty), [empty])
+    history.begin("a", "is_empty")(True)
+    history.check()
+
+
+def tally_register(tally: Any, name: str, *arguments: Any) -> tuple[Any, int | None]:
+    """A model whose argument becomes its state. The count is in the tally itself, or in its ``inner`` tally."""
+    if name == "put":
+        return arguments[0], None
+    inner = getattr(tally, "inner", tally)
+    inner.count += name == "add"
+    return tally, inner.count
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize("modifier", ["model", "program"])
+def test_a_modified_argument_needs_equality(is_nested: bool, modifier: str) -> None:
+    def record(tally: Any) -> History:
+        if is_nested:
+            tally.inner = type(tally)()
+        history = History(lambda: 0, tally_register)
+        history.begin("a", "put", tally)()
+        history.begin("a", "read")(0)
+        if modifier == "model":
+            history.begin("a", "add")(1)
+        else:
+            tally_register(tally, "add")
+        return history
+
+    record(HashableTally()).check()
+    with pytest.raises(ValueError, match="define equality for Tally"):
+        record(Tally()).check()
+
+
+def test_an_argument_that_only_identifies_a_client_can_change(create_network: StartNetwork) -> None:
+    node, tally = create_network(nodes=1)["n1"], Tally()
+    history = History(lambda: 0, queue, [])
+    for client in node, tally:
+        history.begin("a", "push", client)()
+        tally.count += 1
+        history.begin("a", "pop")(client)
+    history.check()
 
 
 def test_completed_counts_the_ended_operations_of_all_keys() -> None:

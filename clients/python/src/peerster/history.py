@@ -6,18 +6,22 @@ of Lowe (2017).
 """
 
 from collections.abc import Callable, Hashable, Sequence
-from contextlib import suppress
-from copy import deepcopy
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import count
 from math import inf
 from typing import Any
+
+from peerster._history_values import Values
 
 Model = Callable[..., tuple[Any, Any]]
 """A sequential specification. ``model(state, name, *arguments)`` returns the next state and the operation's result.
 
 It must be deterministic. It receives a deep copy of the state, which it may modify. States are compared with ``==``, or by
 their attributes if their class does not define equality. The search is much faster if they are hashable.
+
+An object whose class does not define equality is not copied if it occurs in an argument or a result, so that it keeps its
+identity. The model must not modify such an object, or read attributes that the program modifies.
 """
 
 _STEP_LIMITS = (50_000, 500_000, 5_000_000)
@@ -71,8 +75,7 @@ class History:
         if not callable(model):
             raise TypeError(f"invalid model {model!r}: must be a function that returns the next state and the result")
         self.completed = 0
-        self._tokens: dict[int, object] = {}  # The objects that must not be copied, by their IDs. See `_snapshot`.
-        self._clock, self._model, self._initial = clock, model, self._copy(initial)
+        self._clock, self._model, self._values = clock, model, Values(initial)
         self._positions = count()
         self._operations: dict[Hashable, list[_Operation]] = {}
         self._unchecked_keys: dict[Hashable, None] = {}  # Only the end of an operation can cause a violation.
@@ -95,14 +98,14 @@ class History:
         """
         if self._model is register:
             register(None, name, *arguments)
-        operation = _Operation(client, name, self._snapshot(arguments), next(self._positions), self._clock())
+        operation = _Operation(client, name, self._values.record(arguments), next(self._positions), self._clock())
         self._operations.setdefault(key, []).append(operation)
 
         def end(result: Any = None) -> None:
             if operation.end < inf:
                 raise AssertionError(f"an operation has returned twice\n{operation}")
             operation.end, operation.end_time = next(self._positions), self._clock()
-            operation.result = self._snapshot(result)
+            operation.result = self._values.record(result)
             self.completed += 1
             self._unchecked_keys[key] = None
 
@@ -117,6 +120,7 @@ class History:
         Raises:
             AssertionError: The history is not linearizable. The message lists the operations that conflict.
             UndecidedError: The search has reached its limit on some key, and has found no violation on another key.
+            ValueError: An argument or a result that is compared by identity has changed. See ``Model``.
         """
         __tracebackhide__ = True
         for max_steps in _STEP_LIMITS:
@@ -126,6 +130,8 @@ class History:
                 except UndecidedError:
                     continue
                 if culprit:
+                    if self._model is not register:  # The model may have read attributes that are too new.
+                        self._values.require_unchanged_tokens()
                     lines = map(str, self._explain(self._operations[key], culprit))
                     heading = f"no order explains these operations{_format_key(key)}:"
                     raise AssertionError("\n".join(["not linearizable", heading, *lines]))
@@ -144,9 +150,10 @@ class History:
         if self._model is register and all(each.name != "cas" for each in operations):
             results = [each.result for each in finished if each.name == "get"]
             unfinished = [each for each in unfinished if each.name == "put" and each.arguments[0] in results]
+        model = register if self._model is register else partial(self._values.call, self._model)
         culprit, steps = None, 0
         # An order is stored as bit sets of its finished (`placed`) and unfinished (`used`) operations, and its state.
-        stack: list[tuple[int, int, Any]] = [(0, 0, self._initial)]
+        stack: list[tuple[int, int, Any]] = [(0, 0, self._values.copy_initial())]
         seen: dict[tuple[int, int | None], list[tuple[int, Any]]] = {}
         while stack:
             placed, used, state = stack.pop()
@@ -168,14 +175,11 @@ class History:
             for operation, next_placed, next_used in reversed(candidates):
                 if operation.start > due.end:
                     continue
-                own_state, arguments = state, operation.arguments
-                if self._model is not register:
-                    own_state, arguments = self._copy(state), self._copy(arguments)
-                next_state, result = self._model(own_state, operation.name, *arguments)
+                next_state, result = model(state, operation.name, *operation.arguments)
                 if operation.end < inf and result != operation.result:
                     continue
-                contents = self._get_contents(next_state)
-                if operation.end == inf and contents == self._get_contents(state):
+                contents = self._values.get_contents(next_state)
+                if operation.end == inf and contents == self._values.get_contents(state):
                     continue
                 # An order that reaches the same state with fewer unfinished operations can do all that this order can.
                 rivals = seen.setdefault((next_placed, _try_hash(contents)), [])
@@ -210,41 +214,6 @@ class History:
         results = [each.result for each in core if each.result is not None and not isinstance(each.result, bool)]
         sources = [next((each for each in reversed(earlier) if value in each.arguments), None) for value in results]
         return [each for each in operations if each in core or each in sources]
-
-    def _snapshot(self, value: Any) -> Any:
-        """Copies an argument or a result, which can change later, such as a list that a program returns and then extends.
-
-        An object that is compared by identity would differ from its copy, so it is never copied, even within a state.
-        """
-        self._tokens.update((id(each), each) for each in _list_elements(value) if _is_compared_by_identity(each))
-        return self._copy(value)
-
-    def _copy(self, value: Any) -> Any:
-        if type(value) in (object, str, int):  # A plain object is a marker, such as EMPTY = object().
-            return value
-        if type(value) is tuple:
-            return tuple(map(self._copy, value))
-        return deepcopy(value, dict(self._tokens))
-
-    def _get_contents(self, state: Any) -> Any:
-        """Returns a value that is equal for copies of a state, so that the search does not visit them again."""
-        if _is_compared_by_identity(state) and type(state) is not object and id(state) not in self._tokens:
-            with suppress(TypeError):  # A function or a class, which is never copied.
-                return state.__reduce_ex__(4)
-        return state
-
-
-def _is_compared_by_identity(value: object) -> bool:
-    return value is not None and type(value).__eq__ is object.__eq__
-
-
-def _list_elements(value: object) -> list[object]:
-    """Returns the contents of nested containers."""
-    if isinstance(value, dict):
-        value = list(value.items())
-    if isinstance(value, list | tuple | set | frozenset):
-        return [element for each in value for element in _list_elements(each)]
-    return [value]
 
 
 def _try_hash(value: Any) -> int | None:
