@@ -48,6 +48,19 @@ WRONG_STORES = {
         "test_long_outage",
         {RETRY: "self.app.time() < start + 100 and self.app.call_later(0.05, send)", **START},
     ),
+    "gives up after 1,000 retries": (
+        "test_long_outage",
+        {"send() -> None": "send(count=0) -> None", "if server not in replies": "if True",
+         RETRY: "count < 1000 and self.app.call_later(0.1, lambda: send(count + 1))"},
+    ),
+    "backs off without a limit": (
+        "test_long_outage",
+        {"send() -> None": "send(delay=0.1) -> None", RETRY: "self.app.call_later(delay, lambda: send(delay * 1.2))"},
+    ),
+    "a key collides with a record on the disk": (
+        "test_one_client",
+        {"app.on_message(": "disk.write('boots', [[0, 0], 1], int)\n        app.on_message("},
+    ),
     "a timeout means success": (
         "test_long_outage",
         {RETRY: f"{RETRY} if self.app.time() < start + 20 else self.phases.pop(phase)[1](self.read(key))", **START},
@@ -55,6 +68,16 @@ WRONG_STORES = {
     "counts requests from 1 after a restart": (
         "test_late_replies",
         {"phase = self.draw_id()": "phase = self.count = getattr(self, 'count', 0) + 1"},
+    ),
+    "does not wait until its restart counter is saved": (
+        "test_late_replies",
+        {"app.on_message(": "self.count = disk.read('life', 0) + 10**6\n"
+         "        disk.write('life', self.count, int)\n        app.on_message(",
+         "phase = self.draw_id()": "phase = self.count = self.count + 1"},
+    ),
+    "acknowledges an outdated write early": (
+        "test_power_failure",
+        {DISK_WRITE: f"{DISK_WRITE} if entry[0] >= self.newest[key][0] else reply()"},
     ),
     "repeats a timestamp after a restart": (
         "test_writer_crashes",

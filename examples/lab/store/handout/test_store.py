@@ -28,6 +28,10 @@ def test_one_client(start_cluster):
         writer, reader = cluster.random.sample(cluster.servers, 2)
         cluster.call(writer, "put", "x", value)
         cluster.call(reader, "get", "x")
+    # A key can have the name of a record that the store keeps on its disk.
+    for key in "", *map(str, list(cluster.contents["n1"])[:2]):
+        cluster.call("n1", "get", key)
+        cluster.call("n2", "put", key, cluster.new_value())
     cluster.read_keys()
 
 
@@ -84,7 +88,8 @@ def test_long_outage(start_cluster):
     cluster.network.restart("n1")
     cluster.begin("n1", "get", "x")
     cluster.begin("n1", "put", "y", cluster.new_value())
-    cluster.outlast_timeouts()
+    # Outlasting 1,000 retries takes seconds of CPU time, so only one of the grader's ten seeds does it.
+    cluster.outlast_timeouts(max_steps=15_000 if cluster.network.seed % 10 == 0 else 1000)
     with cluster.separate("n1"):
         cluster.network.restart("n2", "n3")
         cluster.call("n2", "get", "y")
@@ -183,21 +188,23 @@ def test_late_replies(start_cluster):
             late.append(message)
         return is_late
 
-    cluster.run(0.1)
-    cluster.network.restart("n1")
-    with cluster.loop.hold(keep):
-        cluster.begin("n1", "get", "x")
-        cluster.run(0.15)
-        cluster.network.kill("n1")  # Discards the held messages, so the test delivers them by sending them again.
-    cluster.call("n2", "put", "x", cluster.new_value())
-    cluster.network.restart("n1")
-    with cluster.ration(["n1"], Counter()):
-        cluster.begin("n1", "get", "x")
-        cluster.run(0.15)
-        for message in late:
-            cluster.network[message.origin].send(message.data or message.text, destination="n1", best_effort=True)
-        cluster.run(0.15)
-    cluster.finish()
+    for lifetime in 0.15, DISK_SECONDS * 0.9:  # The shorter life ends before the disk has saved anything.
+        late.clear()
+        cluster.run(0.1)
+        cluster.network.restart("n1")
+        with cluster.loop.hold(keep):
+            cluster.begin("n1", "get", "x")
+            cluster.run(lifetime)
+            cluster.network.kill("n1")  # Discards the held messages, so the test sends them again.
+        cluster.call("n2", "put", "x", cluster.new_value())
+        cluster.network.restart("n1")
+        with cluster.ration(["n1"], Counter()):
+            cluster.begin("n1", "get", "x")
+            cluster.run(0.15)
+            for message in late:
+                cluster.network[message.origin].send(message.data or message.text, destination="n1", best_effort=True)
+            cluster.run(0.15)
+        cluster.finish()
 
 
 @pytest.mark.points(10)
@@ -227,6 +234,12 @@ def test_power_failure(start_cluster):
         cluster.run(PROGRESS_SECONDS, until=lambda value=value: value in cluster.confirmed)
         cluster.network.restart(cluster.servers)
         cluster.call(cluster.random.choice(cluster.servers), "get", "x")
+    # Nor may a server acknowledge a write because of a newer write that it is still saving.
+    values = {name: cluster.new_value() for name in cluster.servers}
+    for name, value in values.items():
+        cluster.begin(name, "put", "x", value)
+    cluster.run(PROGRESS_SECONDS, until=lambda: cluster.confirmed.intersection(values.values()))
+    cluster.network.restart(cluster.servers)
     cluster.read_keys()
 
 
@@ -267,7 +280,7 @@ def test_random_faults(start_cluster, peerster_seed):
         survivor, *others = draw.sample(servers, len(servers))
         cluster.network.kill(others)
         cluster.begin_any(survivor, "x")
-        cluster.outlast_timeouts()
+        cluster.outlast_timeouts(max_steps=1000)
         cluster.network.restart(others)
     cluster.finish()
     cluster.read_everywhere()
@@ -332,14 +345,14 @@ class Cluster:
         self.run(DISK_SECONDS / 2)
         self.network.restart([each for each in self.servers if each != survivor])
 
-    def outlast_timeouts(self):
-        """Stalls the servers for two minutes, and runs them for two more, or less if that takes too much real time."""
+    def outlast_timeouts(self, max_steps):
+        """Stalls the servers for an hour, and then lets them retry for another hour, or for some steps of the loop."""
         self.run(0.5)
         stalled = self.network.pause(list(self.instances))
-        self.run(120)
+        self.run(3600)
         self.network.resume(stalled)
-        handlers = itertools.count()
-        self.run(120, until=lambda: next(handlers) > 1000)
+        steps = itertools.count()
+        self.run(3600, until=lambda: next(steps) > max_steps)
 
     def run(self, seconds, until=lambda: False):
         """Runs for some seconds of virtual time, or until a condition holds."""
