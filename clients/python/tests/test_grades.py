@@ -3,6 +3,7 @@
 # cspell:ignore ihook nextitem runtestprotocol
 
 import json
+import re
 import sys
 from typing import Any
 
@@ -63,7 +64,7 @@ def test_a_test_earns_its_points_only_if_every_run_passes(
     assert results["score"] == 6.5 and results["output"].startswith("6.5 of 12 points; the submission needs review")
     feedback = tests["test_a.py::test_seed[2]"][1]
     assert "timeline" in feedback and "pytest 'test_a.py::test_seed[2]' --peerster-seed 2 " in feedback
-    assert "needs review" in tests["test_a.py::test_skipped"][1]
+    assert re.fullmatch(r".* needs review: .*\n\n.*test_a.py:\d+: Skipped", tests["test_a.py::test_skipped"][1])
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no timer for CPU time")
@@ -131,7 +132,10 @@ def test_a_file_that_is_not_loaded_needs_review(pytester: pytest.Pytester, state
     )
     results, tests = grade(pytester, "--continue-on-collection-errors")
     assert results["output"] == "10 of 10 points; the submission needs review, because the total lacks test_b.py"
-    assert "part2" in tests["test_b.py"][1]
+    assert re.search(
+        r"(: Skipped: could not import|ModuleNotFoundError: No module named) 'part2'", tests["test_b.py"][1]
+    )
+    assert "test_b.py', 2" not in tests["test_b.py"][1]
 
 
 def test_grades_agree_with_the_outcomes_of_reruns_and_timeouts(pytester: pytest.Pytester) -> None:

@@ -199,13 +199,17 @@ def test_a_class_gets_one_table(tmp_path: Path) -> None:
         "class/eve.zip": "damaged",
         "class/fay/lab/a.py": "",
         "class/fay/report.txt": "",
+        "class/fay/test_a.py": "",
+        "class/gus.py": "",
+        "class/gus_helper.py": "assert False",
         "class/.DS_Store": "",
         "dee/lab/a.py": "",
         "dee/__MACOSX/a": "",
     }.items():
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / path).write_text(text, encoding="utf-8")
-    shutil.make_archive(str(tmp_path / "class/dee"), "zip", tmp_path / "dee")
+    os.rename(shutil.make_archive(str(tmp_path / "dee"), "zip", tmp_path / "dee"), tmp_path / "class/dee.ZIP")
+    shutil.make_archive(str(tmp_path / "class/hal"), "tar", tmp_path / "dee")
     command = [sys.executable, str(LAB / "grade_class.py"), "handout", "class", "results"]
     subprocess.run(command, cwd=tmp_path, env=shell_environment(), check=True)
     with (tmp_path / "results/grades.csv").open(encoding="utf-8-sig", newline="") as file:
@@ -214,9 +218,12 @@ def test_a_class_gets_one_table(tmp_path: Path) -> None:
             ["'=Zoë, Ann", "5", "no"],
             ["bob", "0", "no"],
             ["cy", "0", "yes"],
-            ["dee.zip", "5", "no"],
+            ["dee.ZIP", "5", "no"],
             ["eve.zip", "", "yes"],
             ["fay", "0", "yes"],
+            ["gus.py", "5", "no"],
+            ["gus_helper.py", "0", "yes"],
+            ["hal.tar", "5", "no"],
         ]
 
 

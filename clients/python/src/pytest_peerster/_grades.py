@@ -57,7 +57,7 @@ class Grader:
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if not report.passed:
-            self._ending = f"pytest could not load the tests.\n{report.longreprtext}"
+            self._ending = f"pytest could not load the tests.\n{_describe(report)}"
             self._unloaded.append(name := report.nodeid or ".")
             self._tests[name] = _Test(name, 0, failure=_format_feedback(f"{_REVIEW}: {self._ending}"))
 
@@ -94,7 +94,7 @@ class Grader:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         test = self._test_of_run[report.nodeid]
         if test.failure is None and (report.failed or report.skipped):  # pytest-rerunfailures adds the outcome "rerun".
-            heading, text = getattr(report, _HEADING_ATTRIBUTE, ""), report.longreprtext
+            heading, text = getattr(report, _HEADING_ATTRIBUTE, ""), _describe(report)
             if report.skipped:
                 heading = f"{_REVIEW}: it was skipped, or is expected to fail."
             test.failure = _format_feedback(text if text.startswith(heading) else f"{heading}\n\n{text}")
@@ -133,6 +133,11 @@ class Grader:
         temporary = Path(f"{self._path}.partial")
         temporary.write_text(json.dumps({"score": score, "output": self._summary, "tests": entries}, indent=2) + "\n")
         temporary.replace(self._path)
+
+
+def _describe(report: pytest.CollectReport | pytest.TestReport) -> str:
+    """Returns the text of a failure or a skip. pytest describes a skip with a tuple of a path, a line and the reason."""
+    return "{}:{}: {}".format(*report.longrepr) if isinstance(report.longrepr, tuple) else report.longreprtext
 
 
 def _format_heading(error: BaseException) -> str:
