@@ -149,11 +149,12 @@ describe('peerster log', () => {
         Buffer,
       ];
 
-      async function startNode(path: string) {
-        const node = await startUdpNode('Ann', { course: true, directories: { data: path } });
+      async function startNode(path: string, name = 'Ann') {
+        const node = await startUdpNode(name, { course: true, directories: { data: path, downloads: `${path}-out` } });
         const { client } = await startTestServer(node);
         return {
           client,
+          address: (await client.getNode({})).node?.gossipAddress ?? '',
           stop: () => close(node),
           share: (name: string, bytes: Uint8Array) => node.files.shareBytes(name, Readable.from([bytes])),
           async readAll() {
@@ -219,25 +220,57 @@ describe('peerster log', () => {
         expect(await (await startNode(backup)).readAll()).toEqual(hashesOf({ kept, replaced: later }));
       });
 
-      test('log backup names a file with a damaged chunk, and log restore rejects modified chunks', async () => {
+      const entryOf = (name: string) => join(data, 'files', `${hash('sha256', name)}.json`);
+
+      test.for([
+        ['a damaged chunk', () => writeFileSync(join(data, 'chunks'), 'damage', { flag: 'r+' }), '"replaced"', true],
+        ['a damaged entry', () => writeFileSync(entryOf('replaced'), '{'), '.json is damaged; delete this', true],
+        ['a missing journal', () => rmSync(join(data, 'chunks.index')), 'chunks.index is missing', false],
+        ['missing chunks', () => rmSync(join(data, 'chunks')), 'chunks is missing', false],
+        ['a missing list', () => rmSync(join(data, 'files'), { recursive: true }), 'files is missing', false],
+      ] as const)('log backup saves the rest and fails for %s', async ([, damage, message, hasOtherFile]) => {
         const node = await startNode(data);
         await node.share('replaced', replaced);
-        await node.stop();
-        writeFileSync(join(data, 'chunks'), 'damage', { flag: 'r+' });
-        expect((await run('backup', data, backup)).err).toMatch(/^"replaced" is incomplete/);
-        writeFileSync(join(backup, 'chunks'), 'damage', { flag: 'r+' });
-        expect((await run('restore', backup, `${data}-new`)).status).toMatch(/chunks is missing or does not match/);
-      });
-
-      test('log backup names a damaged entry in the data directory, where the user can delete it', async () => {
-        const node = await startNode(data);
         await node.share('later', later);
         await node.stop();
-        const entry = join(data, 'files', `${hash('sha256', 'later')}.json`);
-        writeFileSync(entry, '{');
-        expect((await run('backup', data, backup)).status).toContain(`${entry} is damaged; delete this entry`);
-        fs.rmSync(entry);
-        expect((await run('backup', data, backup)).status).toBe(0);
+        damage();
+        const { status, err } = await run('backup', data, backup);
+        expect([status, err]).toEqual([expect.stringContaining('is incomplete'), expect.stringContaining(message)]);
+        expect(err).not.toContain(backup);
+        expect(await run('backup', data, `${backup}-2`, '--skip-damaged')).toMatchObject({ status: 0, err });
+        const target = `${data}-new`;
+        expect((await run('restore', backup, target)).status).toBe(0);
+        expect(textsIn(target)).toHaveLength(3);
+        const { files } = await (await startNode(target)).client.listFiles({});
+        expect(files.filter((file) => file.storedChunkCount === file.chunkCount).map(({ name }) => name)).toEqual(
+          hasOtherFile ? ['later'] : [],
+        );
+      });
+
+      test('log backup accepts an unfinished download, but not a download that has lost a chunk', async () => {
+        const [source, node] = [await startNode(`${data}-source`, 'Bob'), await startNode(data)];
+        const { metahash } = await source.share('later', later);
+        await source.stop();
+        writeFileSync(join(`${data}-source`, 'chunks'), 'damage', { flag: 'r+' });
+        const partial = await startNode(`${data}-source`, 'Bob');
+        await node.client.addPeer({ address: partial.address });
+        await partial.client.addPeer({ address: node.address });
+        await partial.client.sendMessage({ text: 'a route', minReplicas: 2 });
+        const download = Array.fromAsync(node.client.downloadFile({ metahash, name: 'later', sources: ['Bob'] }));
+        await expect.poll(() => fs.existsSync(entryOf('later'))).toBe(true);
+        expect(await run('backup', data, backup)).toMatchObject({ status: 0, err: expect.stringContaining('"later"') });
+        await partial.share('later', later);
+        await download;
+        await node.stop();
+        writeFileSync(join(data, 'chunks'), 'damage', { flag: 'r+' });
+        expect((await run('backup', data, `${backup}-2`)).status).toContain('is incomplete');
+      });
+
+      test('log restore rejects modified chunks', async () => {
+        await (await startNode(data)).share('later', later);
+        await run('backup', data, backup);
+        writeFileSync(join(backup, 'chunks'), 'damage', { flag: 'r+' });
+        expect((await run('restore', backup, `${data}-new`)).status).toMatch(/chunks is missing or does not match/);
       });
 
       test('log backup and log restore by root give the shared files to the owner of the target', async () => {
