@@ -3,6 +3,9 @@
 // The pytest and Vitest fixtures send the test's error to the server for the diagram. Go's testing package does not reveal
 // the error, and other test runners have no fixtures, so their output is searched instead. If the search recognizes no error,
 // two runs count as equal only if their whole output is equal apart from numbers.
+//
+// A test can also log an error, such as `Error: retrying`, and then fail for another reason. Unless a test runner or a runtime
+// has reported the error as the failure, all output after the error must therefore be equal too.
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -12,19 +15,25 @@ export interface TestFailure {
   readonly message: string;
   /** The file and line that raised the error, or an empty string if the output does not show them. */
   readonly location: string;
-  /** Further output that must match, because the output does not show which location raised the error. */
+  /** Further output that must match, because the message and the location may not identify the failure. */
   readonly context?: string;
   /** Set if the output has no known error. `message` is then its last line. */
   readonly isUnrecognized?: boolean;
 }
 
-/** Patterns for the error in the output of pytest, of node:test as TAP, of Rust, of Java and of JavaScript, in this order. */
+/** Patterns for the error in the output of pytest, node:test as TAP, Rust, Maven, Java and JavaScript, in this order. */
 const MESSAGE_PATTERNS = [
   /^E {2,}(\S.*)/m,
   /^ +error: (?:\|-\n +)?(.+)/m,
   /^thread .* panicked at .*:\n(.+)/m,
+  / <<< (?:FAILURE|ERROR)!\n(.+)/,
   /^(?:Exception in thread ".*?" |[ \t]*(?:=> )?(?=[a-z][\w.]+\.Assertion\w*Error))(.+)/m,
   /^[ \t]*((?:panic|[\w.]*(?:Error|Exception))(?: \[\w+\])?: .*)/m,
+];
+/** Patterns for the start of the report of Vitest, node:test, TAP and unittest, and of an uncaught error in Node.js. */
+const REPORT_PATTERNS = [
+  /^(?:⎯+ (?:Failed Tests \d+|Unhandled Errors) ⎯+$|✖ failing tests:$| *not ok \d|={70}\n(?:FAIL|ERROR): )/m,
+  /\n *\^+\n(?![^]*?\n *\^+\n)(?=[^]*\nNode\.js v[\d.]+\s*$)/,
 ];
 /** Matches a source location in any language, for example `Register.java:30`. */
 const LOCATION_PATTERN = /(?<![\w-])[\w-]+\.[a-z]+:(?:line )?\d+/g;
@@ -54,26 +63,33 @@ const PYTHON_HARNESS_PATTERN = /(python[\\/]src|-packages)[\\/](peerster|pytest_
 export function findFailure(output: string, testError: string, directory: string): TestFailure {
   const goFailure = /^--- FAIL: /m.test(output) ? findGoFailure(output, directory) : undefined;
   if (goFailure !== undefined) return goFailure;
-  const error = MESSAGE_PATTERNS.map((pattern) => pattern.exec(output)).find(Boolean);
+  const reportAt = REPORT_PATTERNS.map((pattern) => output.search(pattern)).find((index) => index >= 0);
+  const report = output.slice(reportAt);
+  const error = MESSAGE_PATTERNS.map((pattern) => pattern.exec(report)).find(Boolean);
   const lastLine = output.trim().split('\n').at(-1) ?? '';
   // pytest's own report takes precedence over the tracebacks that the test has logged.
-  const python = /^E {2,}\S/m.test(output) ? undefined : findPythonFailure(output);
+  const isPytest = /^E {2,}\S/m.test(output);
+  const python = isPytest ? undefined : findPythonFailure(report);
   const message = testError.split('\n')[0] || (python?.message ?? error?.[1]);
   // An asyncio TaskGroup wraps every error in an exception group with the same message. Use the wrapped error instead,
   // or different failures would look the same.
   const member = /ExceptionGroup|^ +\+-+$/.test(message ?? lastLine)
     ? GROUP_MEMBER_PATTERN.exec(output)?.[1]
     : undefined;
-  if (member !== undefined) return findFailure(member.replaceAll(/^ +\| /gm, ''), '', directory);
-  const location = python?.location || (findPytestLocation(output) ?? findJavaScriptLocation(output) ?? '');
+  const wrapped = findPythonFailure(member?.replaceAll(/^ +\| /gm, '') ?? '');
+  if (wrapped !== undefined) return { message: wrapped.message, location: wrapped.location };
+  const location = python?.location || (findPytestLocation(output) ?? findJavaScriptLocation(report) ?? '');
   const listLocations = (text: string) => [...new Set(text.match(LOCATION_PATTERN))].join();
   if (message === undefined) {
     const context = listLocations(output) + withoutNumbers(output);
     return { message: lastLine || 'the command fails without output', location, context, isUnrecognized: true };
   }
-  if (location !== '' || testError !== '') return { message, location };
-  // Two assertions can have the same message, and a test can log an error that is not its failure.
-  return { message, location, context: listLocations(output.slice(error?.index)) || withoutNumbers(lastLine) };
+  const isReported = reportAt !== undefined || isPytest || python?.isUncaught === true;
+  if (testError !== '' || (isReported && location !== '')) return { message, location };
+  const errorAt = Math.min(error?.index ?? Infinity, python?.index ?? Infinity);
+  // The values of Rust's `assert_eq!` continue the message, of which only the first line counts.
+  const rest = report.slice(errorAt).replaceAll(/^ +(?:left|right): .*/gm, '');
+  return { message, location, context: listLocations(rest) + withoutNumbers(rest) };
 }
 
 /** Returns the innermost frame of the user's code, or else of a third-party package, for example in its background task. */
@@ -103,16 +119,24 @@ function findJavaScriptLocation(output: string): string | undefined {
     .find((location) => !JAVASCRIPT_LIBRARY_PATTERN.test(location));
 }
 
+interface PythonFailure extends TestFailure {
+  /** Position of the first traceback in the output. */
+  readonly index: number | undefined;
+  /** Whether the last traceback starts at the top of the program. A logged traceback starts at its `except` clause. */
+  readonly isUncaught: boolean;
+}
+
 /** Reads the last traceback. Its location is the innermost line of the user's code in the first of the chained errors. */
-function findPythonFailure(output: string): TestFailure | undefined {
+function findPythonFailure(output: string): PythonFailure | undefined {
   const tracebacks = [...output.matchAll(TRACEBACK_PATTERN)];
   const cause = tracebacks.findLast(
     ({ index }) => !TRACEBACK_LINK_PATTERN.test(output.slice(Math.max(0, index - 100), index)),
   );
   const frames = [...(cause?.[1] ?? '').matchAll(/^ {2}File "(.+)", line (\d+)/gm)];
   const location = choosePythonFrame(frames.map(([, path, line]) => `${path}:${line}`)) ?? '';
-  const message = tracebacks.at(-1)?.[2];
-  return message === undefined ? undefined : { message, location };
+  const [, stack = '', message] = tracebacks.at(-1) ?? [];
+  const isUncaught = /^.*, in (?:<module>|_run_module_as_main)\n/.test(stack);
+  return message === undefined ? undefined : { message, location, index: tracebacks[0]?.index, isUncaught };
 }
 
 /** Go prints errors and log lines alike, so the source line of each entry decides which of them is the failure. */
@@ -181,7 +205,7 @@ function withoutNumbers(message: string): string {
     .replaceAll(/([\w'"]{0,20}#[\w'"]{0,20})(?:[,;]? ?\1)+/g, '$1');
 }
 
-/** Returns the number of failed tests according to the summary of pytest, unittest, Vitest, node:test or `go test`. */
+/** Returns the number of failed tests according to the report of pytest, unittest, Vitest, node:test, Go, Cargo or Maven. */
 export function countFailedTests(output: string): number {
   // The summary of node:test also counts the parents of a failed subtest.
   const leaves = output.match(/^ +failureType: '(?!subtestsFailed|cancelledByParent)|^test at .+:\d+:\d+$/gm);
@@ -189,5 +213,7 @@ export function countFailedTests(output: string): number {
   const summary = /^(?:(?:=+ )?(?=.* in [\d.]+s\b)| +Tests +)(\d+) failed\b|^[#ℹ] fail (\d+)$/m.exec(output);
   if (summary !== null) return Number(summary[1] ?? summary[2]);
   // A unittest test has one heading for each failed subtest, and another heading if its cleanup fails.
-  return new Set(output.match(/^--- FAIL: \S+|(?<=^(?:FAIL|ERROR): )\w+ \(\w+\.[\w.]+\)/gm)).size;
+  const headings =
+    /^--- FAIL: \S+|(?<=^(?:FAIL|ERROR): )\w+ \(\w+\.[\w.]+\)|^test .* \.{3} FAILED$|^\[ERROR\] .* <<< (?:FAILURE|ERROR)!$/gm;
+  return new Set(output.match(headings)).size;
 }

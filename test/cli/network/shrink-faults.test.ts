@@ -245,18 +245,29 @@ describe('the failure of a test', () => {
   });
 
   // cspell:ignore opentest
-  /** The output of each runner, given a line of the test's log, the error's message and the line that raised it. */
+  /**
+   * The output of each runner, given a line of the test's log, the error's message and the line that raised it. All but Gradle
+   * and the JUnit console are abridged from runs with Java 25, Surefire 3.6, Rust 1.100, Python 3.15 and Node.js 26.
+   */
   const RUNNERS: Record<string, (log: string, message: string, line: number) => string> = {
     java: (log, message, line) =>
       `${log}\nException in thread "main" java.lang.IllegalStateException: ${message}\n\tat R.check(R.java:${line})\n\tat R.main(R.java:9)\n`,
     Maven: (log, message, line) =>
       `${log}\n[ERROR] RTest.test -- Time elapsed: 0.${log.length} s <<< FAILURE!\norg.opentest4j.AssertionFailedError: ${message}\n\tat org.junit.jupiter.api.Assertions.fail(Assertions.java:138)\n\tat RTest.test(RTest.java:${line})\n\n[INFO] BUILD FAILURE\n[ERROR] [Help 1] MojoFailureException\n`,
+    'Maven with an exception': (log, message, line) =>
+      `${log}\n[ERROR] Tests run: 1, Failures: 0, Errors: 1, Skipped: 0, Time elapsed: 0.339 s <<< FAILURE! -- in RTest\n[ERROR] RTest.test -- Time elapsed: 0.166 s <<< ERROR!\njava.lang.IllegalStateException: ${message}\n\tat RTest.test(RTest.java:${line})\n\n[ERROR] Errors: \n[ERROR]   RTest.test:${line} IllegalState ${message}\n`,
     Gradle: (log, message, line) =>
       `${log}\nRTest > test() FAILED\n    org.opentest4j.AssertionFailedError: ${message}\n        at RTest.test(RTest.java:${line})\n\nBUILD FAILED in 2s\n`,
     'the JUnit console': (log, message, line) =>
       `${log}\n    => java.lang.AssertionError: ${message}\n       RTest.test(RTest.java:${line})\n[ 1 tests failed ]\n`,
     'cargo test': (log, message, line) =>
       `${log}\n\nthread 'safety' (${log.length}) panicked at src/lib.rs:${line}:5:\n${message}\nnote: run with \`RUST_BACKTRACE=1\`\n\nerror: test failed, to rerun pass \`--lib\`\n`,
+    'assert_eq in Rust': (log, message, line) =>
+      `${log}\n\nthread 'main' (625) panicked at src/main.rs:${line}:17:\nassertion \`left == right\` failed: ${message}\n  left: "${log}"\n right: ""\nstack backtrace:\n   4: chat::main\n             at ./src/main.rs:${line}:17\n`,
+    'a Python script': (log, message, line) =>
+      `${log}\nTraceback (most recent call last):\n  File "/a.py", line ${line}, in <module>\n    check()\n    ~~~~~^^\nAssertionError: ${message}\n${log}\n`,
+    'a Node.js script': (log, message, line) =>
+      `${log}\n    at file:///a.mjs:1:1\nfile:///a.mjs:${line}\nthrow error;\n^\n\nError: ${message}\n${log}\n    at file:///a.mjs:${line}:7\n\nNode.js v26.15.0\n`,
   };
 
   test.each(Object.entries(RUNNERS))('errors from %s differ by message and line, but not by log', (_, print) => {
@@ -272,8 +283,24 @@ describe('the failure of a test', () => {
     ['lost 3 writes\n1 FAILED TEST', 'no leader\n1 FAILED TEST', false],
     ['kv.cc:30: Failure\n1 FAILED TEST', 'kv.cc:55: Failure\n1 FAILED TEST', false],
     ['Error: retrying\nlost a write', 'Error: retrying\nno leader', false],
+    ['elected\nError: lost 3 writes\n1 FAILED TEST', 'Error: lost 2 writes\n1 FAILED TEST', true],
   ])('the outputs %j and %j are the same failure: %s', (a, b, isSame) => {
     expect(isSameTestFailure(findFailure(a, '', directory), findFailure(b, '', directory))).toBe(isSame);
+  });
+
+  test.each([
+    'Error: retrying',
+    'Error: retrying at client.rb:7',
+    'Error: retrying\n    at file:///a.mjs:4:3',
+    traceback('OSError: retrying', 'client.py'),
+    'Exception in thread "pool-1" java.io.IOException: closed\n\tat Client.run(Client.java:7)',
+    "thread '<unnamed>' (575) panicked at src/main.rs:3:20:\nclosed",
+  ])('the logged error %j does not make later failures the same', (logged) => {
+    for (const prefix of ['', '  ', 'Error: ']) {
+      const find = (message: string) => findFailure(`${logged}\n${prefix}${message}\nFAILED\n`, '', directory);
+      const others = ['lost 2 writes', 'no leader'].map((each) => isSameTestFailure(find('lost 3 writes'), find(each)));
+      expect(others).toEqual([true, false]);
+    }
   });
 
   test.each([
@@ -301,5 +328,7 @@ describe('the failure of a test', () => {
     "    failureType: 'testCodeFailure'\n  failureType: 'subtestsFailed'\n  failureType: 'testCodeFailure'\n# fail 3",
     'FAIL: test_a (m.T.test_a) (n=1)\nFAIL: test_a (m.T.test_a) (n=2)\nERROR: test_b (m.T.test_b)',
     '--- FAIL: A\n    --- FAIL: A/b\n--- FAIL: B',
+    'test orders ... FAILED\ntest delivers ... FAILED\n\ntest result: FAILED. 0 passed; 2 failed; 0 ignored',
+    '[ERROR] Tests run: 2, Time elapsed: 0.3 s <<< FAILURE! -- in T\n[ERROR] T.a -- Time elapsed: 0.1 s <<< ERROR!\n[ERROR] T.b -- Time elapsed: 0.1 s <<< FAILURE!',
   ])('countFailedTests finds two failed tests in %j', (output) => expect(countFailedTests(output)).toBe(2));
 });
