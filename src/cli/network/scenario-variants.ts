@@ -73,11 +73,14 @@ export const NO_ANTI_ENTROPY = 'antiEntropy=0';
 
 /**
  * Turns anti-entropy off in the scenarios of an experiment if any of them has a custom network-wide strategy. Anti-entropy
- * would otherwise deliver the messages even for a strategy that sends nothing. A scenario that sets the interval keeps it.
+ * would otherwise deliver the messages even for a strategy that sends nothing. An interval that the user has set stays.
  */
 export function isolateStrategies(scenarios: readonly Scenario[]): readonly Scenario[] {
   if (!scenarios.some((each) => !isStrategyName(strategyOf(each)) && hasBuiltInNodes(each))) return scenarios;
-  return scenarios.map((each) => ({ ...each, settings: { antiEntropy: 0, ...each.settings } }));
+  return scenarios.map((each) => {
+    const antiEntropy = each.hasProfileAntiEntropy ? 0 : (each.settings.antiEntropy ?? 0);
+    return { ...each, settings: { ...each.settings, antiEntropy } };
+  });
 }
 
 /** Reports whether `isolateStrategies` has turned anti-entropy off. */

@@ -73,6 +73,8 @@ export interface Scenario {
   readonly programs: readonly ProgramAssignment[];
   /** Settings for all nodes, which override the defaults. */
   readonly settings: Partial<Settings>;
+  /** Set if `settings` has the anti-entropy interval of a course profile, and not an interval that the user has set. */
+  readonly hasProfileAntiEntropy?: boolean;
   /** Link faults that are active from the start. */
   readonly links: readonly LinkFault[];
   /** Delays and bandwidths of individual links, which apply in addition to the faults. */

@@ -21,6 +21,10 @@ describe('anti-entropy with a custom strategy', { tags: ['slow'] }, () => {
     [CUSTOM, ['--set', 'antiEntropy=1s'], 'on', 0],
     [`${CUSTOM}\nsettings: { antiEntropy: 1 s }`, [], 'on', 0],
     [`${CUSTOM}\noverrides: { nodes: n1, settings: { antiEntropy: 1 s } }`, [], 'partly on', 1],
+    [CUSTOM, ['--set', 'profile=2019'], 'off', 1],
+    ['profile: 2018', ['--strategy', EMPTY], 'off', 1],
+    [`${CUSTOM}\nprofile: 2018`, ['--set', 'antiEntropy=1s'], 'on', 0],
+    ['profile: 2018', [], 'on', 0],
     [CUSTOM, ['--strategy', 'tree'], 'on', 0],
     [`overrides: { nodes: n2, ${CUSTOM} }`, [], 'on', 0],
   ] as const)('network run with %j and %j has anti-entropy %s', async ([keys, flags, state, expected]) => {
@@ -70,11 +74,13 @@ describe('anti-entropy with a custom strategy', { tags: ['slow'] }, () => {
 
   test.for([
     ['', 'noneLost'],
+    ['profile: 2018', 'noneLost'],
     ['settings: { antiEntropy: 1 s }', '{ packetsPerDelivery: { atMost: 0.5 } }'],
   ] as const)('the file that network shrink writes for %j fails too', async ([keys, assertion]) => {
     const output = join(newDirectory(), 'small.yaml');
     await run('network', 'shrink', fileWith(`${CUSTOM}\n${keys}`, assertion), '--output', output);
     const { status, io } = await run('network', 'run', output);
-    expect([status, io.stdout]).toEqual([1, expect.stringContaining(`anti-entropy ${keys === '' ? 'off' : 'on'},`)]);
+    const state = keys.includes('antiEntropy') ? 'on' : 'off';
+    expect([status, io.stdout]).toEqual([1, expect.stringContaining(`anti-entropy ${state},`)]);
   });
 });

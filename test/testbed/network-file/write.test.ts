@@ -23,7 +23,8 @@ describe('formatNetworkFile', () => {
       const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) =>
         readFileSync(resolve(dirname(path), file), 'utf8'),
       );
-      expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
+      // A profile is written as its settings.
+      expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [], hasProfileAntiEntropy: undefined });
     },
   );
 

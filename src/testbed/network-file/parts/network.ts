@@ -646,6 +646,7 @@ function toScenario(parsed: ParsedKeys): Scenario {
     // If no course profile is set, reuse the parsed settings object so that errors can point to its position in the
     // file.
     settings: year === undefined ? (settings ?? {}) : { ...COURSES_BY_YEAR[year].times, ...settings },
+    ...(year !== undefined && settings?.antiEntropy === undefined && { hasProfileAntiEntropy: true }),
     describedLinks: graph?.describedLinks ?? [],
     end:
       end === undefined ? { kind: 'converged', timeout: timeout ?? defaultTimeoutMs(moving) } : { kind: 'at', ms: end },
