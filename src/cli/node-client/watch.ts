@@ -9,6 +9,7 @@ import {
   terminalWatchOptions,
   withNodeConnection,
 } from '../connection/node-connection.js';
+import { isUnanswered } from '../connection/unanswered-call.js';
 import { flushOutput, type Io } from '../io.js';
 import { formatMessage } from '../output/format-message.js';
 import { formatJsonMessage } from '../output/format-values.js';
@@ -33,6 +34,9 @@ interface WatchFlags extends NodeClientFlags, FilterFlags {
 
 /** The entries that report missing messages, and therefore pass most filters. */
 const NOTICE_KINDS = [MessageKind.MESSAGE_KIND_GAP, MessageKind.MESSAGE_KIND_RESET, MessageKind.MESSAGE_KIND_TRUNCATED];
+
+/** Time that the node gets to show that it is still responding when --timeout has expired, in milliseconds. */
+const PROBE_TIMEOUT_MS = 5_000;
 
 const WATCH_EXAMPLES = [
   'peerster watch',
@@ -110,8 +114,13 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       io.out(flags.json ? formatJsonMessage(NodeMessage, message) : formatMessage(message, origins));
       await flushOutput(io);
       const isAwaited = !NOTICE_KINDS.includes(message.kind) || message.kind === filter.kind;
-      if (isAwaited && ++matchCount === count) break;
+      if (isAwaited && ++matchCount === count) return;
     }
+    if (!deadline?.aborted || failure !== undefined) return;
+    // A frozen or cut-off node leaves the stream open until a keepalive fails. Any response will do, even an error.
+    await node.info({ signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).catch((error: unknown) => {
+      if (isUnanswered(error)) throw error;
+    });
   });
   if (deadline?.aborted && failure !== undefined && matchCount !== count) throw new Error(failure);
   if (count !== undefined && matchCount < count)

@@ -1,7 +1,7 @@
 // The commands with which a script observes real nodes.
 
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Network } from '../../../clients/typescript/src/network.js';
 import { main } from '../../../src/cli/main.js';
@@ -141,6 +141,26 @@ describe('peerster watch', () => {
       expect([await exit, io.stderr.trim().split('\n').at(-1)]).toEqual([status, expect.stringContaining(lastLine)]);
     },
   );
+
+  test('watch --timeout fails if the node falls silent without closing the connection', async () => {
+    const upstream = connect(Number(addresses[0].split(':')[1]), '127.0.0.1');
+    const proxy = createServer((socket) =>
+      socket
+        .on('error', () => {})
+        .pipe(upstream)
+        .pipe(socket),
+    );
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    const [deadline, probe] = [new AbortController(), AbortSignal.timeout(1)];
+    vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(deadline.signal).mockReturnValueOnce(probe);
+    onTestFinished(() => void [vi.restoreAllMocks(), upstream.destroy(), proxy.close()]);
+    const io = new FakeIo({ PEERSTER_ADDRESS: `127.0.0.1:${(proxy.address() as AddressInfo).port}` });
+    const exit = main(['watch', '--timeout', '1min'], io);
+    await expect.poll(() => io.stderr, { interval: 5, timeout: 30_000 }).toContain('watching');
+    upstream.unpipe();
+    deadline.abort();
+    expect([await exit, io.stderr]).toEqual([1, expect.stringContaining('does not answer')]);
+  });
 
   test('watch --timeout fails if the node never answers', async () => {
     const { status, io } = await watch(await frozenAddress(), '--timeout', '1ms');
