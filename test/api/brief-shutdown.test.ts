@@ -45,6 +45,14 @@ test('a brief shutdown gives up after a second without progress, and returns a n
   expect(elapsed).toBe(1_000);
 });
 
+test('a brief shutdown names the destinations of unconfirmed private messages', async () => {
+  await using network = await open();
+  await network.node('n1').awaitMessage(await network.node('n2').send('a route'));
+  await network.kill('n2');
+  await network.node('n1').send('hello', { destination: 'n2' });
+  expect((await stop(network)).notes).toEqual([expect.stringMatching(/private messages to "?n2"? were not/)]);
+});
+
 test('a brief shutdown keeps waiting while a slow peer makes progress', async () => {
   await using network = await open({ delay: 200 });
   await network.node('n1').sendBatch(BATCH);
