@@ -80,12 +80,8 @@ function detectFormat(text: string, { columns }: TraceOptions): PositionFormat {
   return isRow && (!isNumber(second[1]) || (third !== undefined && third.length <= 5)) ? 'ONE' : 'BonnMotion';
 }
 
-/** Maximum number of columns of a table that has no header and is not taken for a BonnMotion file. */
-const MAX_TABLE_COLUMNS = 12;
-
 /** Reports whether all lines have the same width, and do not all start at time 0 as the lines of BonnMotion do. */
 function isTableOfNumbers(text: string, width: number): boolean {
-  if (width > MAX_TABLE_COLUMNS) return false;
   let isLate = false;
   for (const line of filledLines(text)) {
     const words = wordsOf(line.text);
@@ -98,7 +94,8 @@ function isTableOfNumbers(text: string, width: number): boolean {
 /** Reads a table in which each row has a time, a node, x and y. */
 function readTable(text: string, paths: Paths, addNote: AddNote, clock: TraceTimeOrigin, options: TraceOptions): void {
   const table = { forms: [['time', 'node', 'x', 'y']], content: 'a time, a node, x and y', ...options } as const;
-  const start = readTraceTable(text, table, addNote, clock, (row, at) => {
+  const otherwise = '; if it is a BonnMotion file, start each line at time 0';
+  const start = readTraceTable(text, { ...table, otherwise }, addNote, clock, (row, at) => {
     const [x, y] = [parseNumberField(row, 2, 'x'), parseNumberField(row, 3, 'y')];
     atLine(row.line, () => paths.add(row.fields[1] as string, at, x, y));
   });

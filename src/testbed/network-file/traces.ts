@@ -75,6 +75,8 @@ interface TraceTable extends TraceOptions {
   readonly forms: readonly (readonly Column[])[];
   /** What a row must have, for errors. */
   readonly content: string;
+  /** Further advice for a file without a header whose rows have only numbers, and may therefore have another format. */
+  readonly otherwise?: string;
 }
 
 /** How one file arranges a table. */
@@ -238,7 +240,8 @@ function throwMissingColumns(rows: readonly TextRow[], table: TraceTable): never
   const keys = table.forms.map((form) => formatColumnsKey(form.map(inSeconds))).join(' or ');
   const advice = `add ${keys} next to the path, with the names in the order of your columns and with your unit of time`;
   const named = rows.slice(0, MAX_TITLE_ROWS).find(({ fields }) => fields.length > 2 && !fields.some(isNumber));
-  if (named === undefined) throw invalidRequest(`the table does not name its columns; ${advice}`);
+  const otherwise = (rows[0]?.fields.every(isNumber) && table.otherwise) || '';
+  if (named === undefined) throw invalidRequest(`the table does not name its columns; ${advice}${otherwise}`);
   throw rowError(named, `${describeMissingColumn(named.fields, table)}; correct the header, or ${advice}`);
 }
 

@@ -200,6 +200,7 @@ describe('parsePositionTrace', () => {
     '0.5\ta\t10\t20\t3\t4',
     '| 0.5 | a | 10 | 20 | 3 |',
     '0.5 1 10 20 0 7\n0.5 2 10 20 0 7',
+    '0.5 1 10 20 0 7 21 0 0 22 0 0 23 0 0\n0.5 2 10 20 0 7 21 0 0 22 0 0 23 0 0',
     '#Node Time X Y\n1 0.5 10 20',
     'speed,y,x,id,time\n3,20,10,a,0.5',
     'when,who,east,north\n0.5,a,10,20',
