@@ -20,6 +20,7 @@ import { checkNodesFitInHeap } from '../../testbed/runner/check-heap.js';
 import { largestHeapBytes } from '../../testbed/runner/workers/heap-sizing.js';
 import { mapCredentialPaths } from '../../testbed/scenario/attached-node.js';
 import type { ScenarioReplacements } from '../../testbed/scenario/checks/scenario.js';
+import type { Movement } from '../../testbed/scenario/mobility/plan-mobility.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
@@ -94,11 +95,13 @@ export async function parseScenario(
 }
 
 /**
- * Returns a copy of the scenario with `toPath` applied to the paths of its strategies, programs, credentials and
- * captures.
+ * Returns a copy of the scenario with `toPath` applied to the paths of its strategies, programs, mobility traces,
+ * credentials and captures.
  */
 export function mapScenarioPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
-  const { programs, attached, pcap } = scenario;
+  const { programs, attached, pcap, mobility } = scenario;
+  const mapTrace = (each: Movement): Movement =>
+    'source' in each ? { ...each, source: { ...each.source, path: toPath(each.source.path) } } : each;
   return {
     ...mapStrategies(scenario, (strategy) => mapStrategyPath(strategy, toPath)),
     pcap: pcap === undefined ? undefined : toPath(pcap),
@@ -106,6 +109,7 @@ export function mapScenarioPaths(scenario: Scenario, toPath: (path: string) => s
       const { directory } = program;
       return { nodes, program: { ...program, directory: directory === undefined ? undefined : toPath(directory) } };
     }),
+    mobility: mobility && { ...mobility, movements: mobility.movements.map(mapTrace) },
     attached: mapCredentialPaths(attached, toPath),
   };
 }

@@ -20,6 +20,19 @@ assert: [inOrder, {delivered: {within: 1 s}}]
 `;
 
 describe('peerster network shrink', () => {
+  test('the file that shrink writes for floating car data has the same receivers', { tags: ['slow'] }, async () => {
+    const rows = Array.from({ length: 6 }, (_, time) => `${time};stays;0;0\n${time};far;900;0\n`);
+    file('cars/fcd.csv', `timestep_time;vehicle_id;vehicle_x;vehicle_y\n${rows.join('')}5;late;0;0\n`);
+    const keys = 'workload: { from: stays, once: 3 s }\nassert: noneLost';
+    const path = file('cars/cars.yaml', `mobility: { range: 100, move: { positions: fcd.csv } }\n${keys}`);
+    const to = join(directory, 'cars-small.yaml');
+    const failure = /^failure .*?(\d+ of \d+ deliveries.*far)/m.exec(
+      (await network('shrink', path, '--output', to)).io.stdout,
+    )?.[1];
+    expect((await network('run', to)).io.stdout).toContain(failure ?? 'a failure');
+    expect(readFileSync(to, 'utf8')).toContain('positions: ./cars/fcd.csv');
+  });
+
   test('the shrink command suggested by a failed run writes a smaller file that fails the same way', {
     tags: ['slow'],
   }, async () => {

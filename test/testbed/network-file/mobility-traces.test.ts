@@ -108,9 +108,10 @@ describe.each(FERRY)('%s', (_format, yaml, trace, cut) => {
     expect(() => read(yaml, lines.join('\n'))).toThrow(`trace: line ${lines.length}: `);
   });
 
-  test('formatNetworkFile writes the links of the trace to the timeline', () => {
-    const written = formatNetworkFile(read(`${yaml}\nend: 21 s`, trace));
-    expect(linksOf(parseNetworkFile(written, 'copy.yaml'))).toEqual(links);
+  test('formatNetworkFile keeps the reference to the trace', () => {
+    const scenario = read(`${yaml}\nend: 21 s`, trace);
+    const copy = parseNetworkFile(formatNetworkFile(scenario), 'copy.yaml', () => trace);
+    expect([copy.mobility, linksOf(copy)]).toEqual([scenario.mobility, links]);
   });
 });
 

@@ -34,6 +34,7 @@ import {
   type Movement,
   RANDOM_WAYPOINT_FIELDS,
   type ScriptedMovement,
+  type TraceSource,
 } from '../../scenario/mobility/plan-mobility.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
@@ -69,7 +70,7 @@ type LoadTrace<T> = (options: TraceOptions) => T | undefined;
  */
 function traceFile<T>(
   title: string,
-  parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin, options: TraceOptions) => T,
+  parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin, source: TraceSource) => T,
   estimate = (content: string): number => estimateTable(content, 'trace'),
 ): YamlSchema<LoadTrace<T>> {
   return {
@@ -81,10 +82,23 @@ function traceFile<T>(
       return (options) =>
         context.include(path, node, (content, addNote, clock) => {
           context.reserveHeap(estimate(content));
-          return parse(content, addNote, clock, options);
+          return parse(content, addNote, clock, { ...options, path });
         });
     },
   };
+}
+
+/** Returns the schema of a trace of positions or contacts, whose movement records its source. */
+function movementFile<T extends Movement>(
+  title: string,
+  parse: (text: string, addNote: AddNote, clock: TraceTimeOrigin, options: TraceOptions) => T,
+  lines: 'positionLines' | 'contactLines',
+): YamlSchema<LoadTrace<T>> {
+  return traceFile(
+    title,
+    (content, addNote, clock, source) => ({ ...parse(content, addNote, clock, source), source }),
+    (content) => estimateTrace(content, lines),
+  );
 }
 
 function columnsField(example: string): Field<readonly string[]> {
@@ -467,7 +481,7 @@ const movement = variant(
   {
     paths: { shape: listOf(path), description: 'Moves each node along an explicit path.', with: [] },
     positions: {
-      shape: traceFile('a position trace', parsePositionTrace, (content) => estimateTrace(content, 'positionLines')),
+      shape: movementFile('a position trace', parsePositionTrace, 'positionLines'),
       description:
         'Path to a movement file of ns-2, BonnMotion or the ONE simulator, to floating car data of SUMO, or to a table in which each line has a time, a node, x and y, for example "1.5 car1 20 5" below the header "time_s node x y". See docs/guides/move-nodes.md.',
     },
@@ -484,7 +498,7 @@ const mobilityKeys = record('a mobility configuration', {
   ...toYamlMapFields(MOBILITY_FIELDS),
   move: { shape: listOf(transform(movement, toMovement)), description: 'Movements of the nodes. Requires `range`.' },
   contacts: {
-    shape: traceFile('a contact trace', parseContactTrace, (content) => estimateTrace(content, 'contactLines')),
+    shape: movementFile('a contact trace', parseContactTrace, 'contactLines'),
     description:
       'Path to a contact trace, which replaces `range`, `step` and `move`. The file has the CONN lines of the ONE simulator, or is a table with the columns "start_s end_s node1 node2", or a table of sightings with the columns "time_s node1 node2". Two nodes are linked while any of their contacts is open.',
   },
@@ -520,13 +534,19 @@ function toMovement(parsed: NonNullable<ReturnType<typeof movement.read>>): Move
   return parsed.kind === 'positions' ? parsed.value(parsed.common) : { kind: 'scripted', paths: parsed.value };
 }
 
-/** Formats a mobility model. Traces are not supported here, because their links are written to the timeline instead. */
+/** Formats a mobility model. A trace is written as its path, because no other key can express that a vehicle is absent. */
 export function writeMobility(given: Mobility): object {
+  const [first] = given.movements;
+  if (first?.kind === 'contacts') {
+    const { path: contacts, columns, duration: ms } = first.source as TraceSource;
+    return { until: writeDuration(given.until), contacts, columns, duration: mapDefined(ms, writeDuration) };
+  }
   return { ...writeFields(MOBILITY_FIELDS, given), move: writeList(given.movements.map(writeMovement)) };
 }
 
 function writeMovement(given: Movement): object {
   if (given.kind === 'randomWaypoint') return { randomWaypoint: writeFields(RANDOM_WAYPOINT_FIELDS, given) };
+  if (given.source !== undefined) return { positions: given.source.path, columns: given.source.columns };
   const paths = (given as ScriptedMovement).paths.map(({ node, waypoints }) => ({
     node,
     waypoints: waypoints.flatMap((at, offset) =>

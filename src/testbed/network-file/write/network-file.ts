@@ -7,13 +7,12 @@ import { Random } from '../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../scenario/churn/churn.js';
 import { DISK_FIELDS, type DiskBehavior } from '../../scenario/disk-behavior.js';
 import { isSelfOrganizing } from '../../scenario/membership.js';
-import { planScenario } from '../../scenario/plan-scenario.js';
 import {
   defaultEngineFor,
   PROGRAM_LIMIT_FIELDS,
   type ProgramAssignment,
 } from '../../scenario/programs/external-program.js';
-import { defaultTimeoutMs, latestEndTimeMs, type NodeOverride, type Scenario } from '../../scenario/scenario.js';
+import { defaultTimeoutMs, type NodeOverride, type Scenario } from '../../scenario/scenario.js';
 import type { ScenarioNode } from '../../scenario/scenario-node.js';
 import type { TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
@@ -39,14 +38,14 @@ const LINE_BREAKS = /[\r\n]+/g;
 /**
  * Formats a scenario as a network file that parses back to an equivalent scenario.
  *
- * Module and directory paths are written unchanged. Graphs and traces from other files are inlined, but the list of
- * attached nodes is omitted.
+ * The paths of modules, directories and mobility traces are written unchanged. Graphs and churn traces from other files are
+ * inlined, but the list of attached nodes is omitted.
  *
  * @param comments Comment lines for the top of the file.
  */
 export function formatNetworkFile(scenario: Scenario, comments: readonly string[] = []): string {
   const head = comments.map((line) => `${`# ${line.replaceAll(LINE_BREAKS, ' ')}`.trimEnd()}\n`).join('');
-  const parts = writeNetwork(withoutMobilityTraces(scenario)).map((part) => {
+  const parts = writeNetwork(scenario).map((part) => {
     const fields = Object.entries(withoutEmpty(part) as object);
     return fields.map(([key, value]) => `${formatField(key, value, '')}\n`).join('');
   });
@@ -158,20 +157,6 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
       assert: writeList(scenario.assertions.map(writeAssertion)),
     },
   ];
-}
-
-/** Expands mobility that has a trace into links and timeline entries, so that the output does not depend on the file. */
-function withoutMobilityTraces(scenario: Scenario): Scenario {
-  if (!scenario.mobility?.movements.some((each) => each.kind === 'contacts' || 'trace' in each)) return scenario;
-  const { topology, entries } = runToCompletion(
-    planScenario({ ...scenario, churn: [] }, new Random(scenario.seed ?? 1)),
-  );
-  return {
-    ...scenario,
-    topology,
-    timeline: entries.filter(({ at }) => at <= latestEndTimeMs(scenario)),
-    mobility: undefined,
-  };
 }
 
 /** Expands a churn trace into timeline entries, so that the output does not depend on the trace file. */

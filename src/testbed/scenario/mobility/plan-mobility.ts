@@ -250,6 +250,14 @@ export interface ScriptedMovement {
   readonly paths: readonly MovementPath[];
   /** The format of the file, if the paths come from a trace. */
   readonly trace?: PositionFormat;
+  readonly source?: TraceSource;
+}
+
+/** The path of a trace and the keys next to it, with which another network file can load the same trace. */
+export interface TraceSource {
+  readonly path: string;
+  readonly columns?: readonly string[] | undefined;
+  readonly duration?: number | undefined;
 }
 
 export type PositionFormat = 'table' | 'ONE' | 'BonnMotion' | 'ns-2' | 'SUMO' | 'SUMO CSV';
@@ -260,6 +268,7 @@ export interface ContactTrace {
   readonly nodes: readonly string[];
   /** The `link` and `unlink` entries, in time order. */
   readonly entries: readonly TimelineEntry[];
+  readonly source?: TraceSource;
 }
 
 export type Movement = ScriptedMovement | RandomWaypoint | ContactTrace;
