@@ -266,6 +266,18 @@ describe('peerster log', () => {
         expect((await run('backup', data, `${backup}-2`)).status).toContain('is incomplete');
       });
 
+      test('a node that starts with a damaged file warns', async () => {
+        const node = await startNode(data);
+        await node.share('replaced', replaced);
+        await node.share('later', later);
+        await node.stop();
+        writeFileSync(join(data, 'chunks'), 'damage', { flag: 'r+' });
+        const onDiagnostic = vi.fn<(level: string, text: string) => void>();
+        await startUdpNode('Ann', { course: true, directories: { data }, onDiagnostic });
+        const reports = onDiagnostic.mock.calls.filter(([, text]) => text.includes('missing chunks'));
+        expect(reports).toEqual([['warn', expect.stringContaining('"replaced"'), { directory: data }]]);
+      });
+
       test('log restore rejects modified chunks', async () => {
         await (await startNode(data)).share('later', later);
         await run('backup', data, backup);
