@@ -63,8 +63,11 @@ class Star {
       this.hub.wait(1);
       for (const [at, leaf] of this.leaves.entries()) {
         const packets = sent.filter(({ to }) => to === peer(at + 1)).map(({ packet }) => packet);
-        leaf.wait(1).receive(HUB, ...packets);
-        if (!this.isLinkDown) this.hub.receive(peer(at + 1), ...(answers[at] as Packet[]));
+        const replies = answers[at] as Packet[];
+        leaf.wait(1);
+        // Each call checks all invariants of the node, which is too costly to repeat without packets.
+        if (packets.length > 0) leaf.receive(HUB, ...packets);
+        if (replies.length > 0 && !this.isLinkDown) this.hub.receive(peer(at + 1), ...replies);
       }
     }
     return this;
