@@ -121,12 +121,10 @@ RUNTIME_TESTS := test/api/ test/node/ test/system/ test/testbed/supervisor/ test
 	$(patsubst %,test/clients/live/%.test.ts,first-steps start watch) \
 	$(patsubst %,test/e2e/%.test.ts,api/anonymous-callers api/port-fuzz cli/closed-pipe cli/code-cache cli/node-client \
 		cli/output cli/stack-traces node/node-process testbed/workers)
-# These generated tests would add half a minute. `make verify CHECK=oldest-node` includes them.
-LONG_RUNTIME_TESTS := test/api/contract/fields.test.ts test/node/storage/blobs/interleaving.test.ts \
-	test/node/storage/log/damage.test.ts
 
+# `make verify CHECK=oldest-node` also runs the slow tests on that version.
 test-oldest-node: dev-build $(OLDEST_NODE)
-	$(USE_OLDEST_NODE) && $(VITEST) $(RUNTIME_TESTS) $(LONG_RUNTIME_TESTS:%=--exclude=%)
+	$(USE_OLDEST_NODE) && $(VITEST) --tags-filter='not slow' $(RUNTIME_TESTS)
 
 # Delays and reorders the API responses that the web UI receives.
 test-web-delayed: dev-build
