@@ -14,6 +14,8 @@ const SEEDS = Array.from(
   { length: Number(process.env['PEERSTER_LESSON_RUNS'] ?? 1) },
   (_, run) => chooseDefaultSeed() + run,
 );
+/** The only lesson with questions that CI runs, because each lesson takes several seconds of real time. */
+const SAMPLE_LESSON = 'cut';
 const POLLING = { interval: 150, timeout: 120_000 };
 
 /** Returns the answer that the server's state supports, or undefined if it supports none. */
@@ -111,10 +113,10 @@ const cardText = (page: Page) => page.locator('.lesson-card').innerText();
 
 for (const seed of SEEDS) {
   for (const [id, oracles] of Object.entries(QUESTIONS))
-    test(`every verdict of lesson-${id} matches the network despite random clicks (seed ${seed})`, async ({
-      server,
-      pages,
-    }) => {
+    test(`every verdict of lesson-${id} matches the network despite random clicks (seed ${seed})`, {
+      // The run with delayed responses omits the extended tests, but it must cover every lesson.
+      tags: id === SAMPLE_LESSON || process.env['PEERSTER_LATE'] ? [] : ['extended'],
+    }, async ({ server, pages }) => {
       const page = await pages.open({ seed, permissions: ['clipboard-write'] });
       const network = `lesson-${id}-${seed}`;
       const api = await openLesson(page, server.url, network, 1.5);
