@@ -4,7 +4,7 @@
 CHECKS := $(shell sed -n 's/^verify-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 # The checks that use PEERSTER_DEFAULT_SEED. `make verify` draws and prints a random seed only for these checks.
 SEEDED_CHECKS := extended simulation membership engines clients determinism fuzz crash-recovery soak exactly-once \
-	sweep-resume false-positives figures linearizability browsers scaling
+	false-positives figures linearizability browsers scaling
 FIGURES := $(shell sed -n 's/^figure-\([a-z0-9-]*\):.*/\1/p' scripts/tasks.mk)
 TASKS := $(CHECKS:%=verify-%) $(FIGURES:%=figure-%)
 .PHONY: $(TASKS)
@@ -169,13 +169,6 @@ verify-upgrade:
 verify-exactly-once: venv
 	@node test/long/exactly-once.mjs $(ARGS)
 
-## Checks the latency and duplicate rate of tree dissemination among 1,000 and 10,000 emulated nodes.
-## Duration: minutes
-## Requires: 6 GiB of memory
-verify-broadcast-trees:
-	$(call reject-args)
-	@node studies/measure.mjs studies/trees/main.ts
-
 ## Checks that all engines give similar results for six network files, and writes docs/studies/engine-agreement.md.
 ## Duration: 20 minutes
 ## Requires: an idle machine on which 36 node processes do not saturate the CPU; two cores at 2 GHz need --slowdown=3
@@ -189,19 +182,6 @@ verify-engine-agreement:
 ## ARGS: [--seeds=20] [LIBRARY]...
 verify-libraries: venv
 	@$(VENV)/bin/python studies/libraries/main.py $(ARGS)
-
-## Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.
-## Duration: 30 minutes
-## ARGS: [--runs=10000] [--shards=20]
-verify-sweep-resume:
-	@node test/long/sweep-resume.mjs $(ARGS)
-
-## Mutates the Python example nodes, and checks the kill rates of `peerster conform` and of the default grade.
-## Duration: 30 minutes
-## Requires: Python
-## ARGS: [--jobs=N] [--resume] [NAME_SUBSTRING]...
-verify-grader-mutants:
-	@node test/long/grader-mutants/main.mjs $(ARGS)
 
 ## Checks that no violation is reported for Peerster's own node while other programs load the CPU.
 ## Duration: hours

@@ -86,7 +86,6 @@ describe('task arguments', () => {
     ['large-log', '--megabytes=0'],
     ['soak', '--minutes=0'],
     ['studies', 'misspelled'],
-    ['sweep-resume', '--shards=0'],
     ['upgrade', 'misspelled'],
   ])('%s rejects the argument %s instead of running nothing', { tags: ['slow'] }, (name, argument) => {
     const args = [...findScript(name), argument];

@@ -14,14 +14,10 @@ export interface SpreadOptions {
   readonly delay: number;
   /** Packet loss probability of every link. Defaults to 0. */
   readonly loss?: number;
-  /** Number of messages to publish. */
+  /** Number of messages to publish, each from a random node. */
   readonly messages: number;
   /** Interval between messages, in milliseconds. */
   readonly every: number;
-  /**
-   * Returns the node that publishes the message with the given index. By default, a random node publishes each message.
-   */
-  readonly senderOf?: (text: number) => number;
   readonly seed: number;
 }
 
@@ -63,12 +59,11 @@ export function simulateBroadcasts(options: SpreadOptions): Spread {
   const tracked = new Map<string, Tracked>();
   const simulator = openNodes(options, tracked);
   const random = new Random(seed).fork('senders');
-  const senderOf = options.senderOf ?? (() => random.below(links.nodes));
   simulator.run(3_000);
   let before = 0;
   for (let text = 0; text < messages; text++) {
     if (text === messages / 2) before = countDatagrams(simulator);
-    publish(simulator, options, senderOf(text), tracked);
+    publish(simulator, options, random.below(links.nodes), tracked);
     simulator.run(every);
   }
   const datagrams = (countDatagrams(simulator) - before) / ((messages / 2) * (links.nodes - 1));

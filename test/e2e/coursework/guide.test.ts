@@ -59,6 +59,14 @@ describe('the guide', requires('python'), () => {
       expect(conform.stderr).toBe('');
       expect(conform.stdout).toBe(output);
     });
+
+  test("the default grade gives full points to the last chapter's node", { tags: ['extended'] }, async ({ expect }) => {
+    const commands = ['--node', 'python3 search.py', '--client', 'python3 search.py'];
+    const flags = ['--no-sandbox', '--output-dir', join(copy, 'grades'), ...commands];
+    const grade = new TestProcess(process.execPath, [PROGRAM, 'grade', directory, ...flags]);
+    expect(await grade.exited, grade.stderr).toBe(0);
+    expect(grade.stdout).toContain(' 100 of 100');
+  });
 });
 
 /** Creates a `peerster` wrapper script in a new directory and returns the directory. */

@@ -37,7 +37,6 @@ function countSaved(to: string, shard: number): number {
   }
 }
 
-// `make verify CHECK=sweep-resume` runs a larger version of this test, with 20 shards and 10,000 runs.
 test('resuming a sweep after one shard was killed and another never started produces the same runs.csv as an uninterrupted sweep', async () => {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
