@@ -59,6 +59,17 @@ export class RepairContext {
     return nextHop !== undefined && (!settings.extensions || peers.lastHeard(nextHop) !== undefined);
   }
 
+  /**
+   * Returns whether a holder should look for another route first. Suppose that, in the course mode, a neighbor crashes
+   * after this node has received a rumor from it, but no Status. The neighbor then counts as a course node, which never
+   * acknowledges a packet, so no timeout would ever reveal that the route is broken.
+   */
+  isDoubtful(nextHop: Peer): boolean {
+    const { context, peers, settings } = this.parts;
+    if (this.supportsRepair(nextHop) || peers.areCapabilitiesKnown(nextHop)) return false;
+    return context.now - (peers.lastHeard(nextHop) ?? 0) >= settings.ackTimeout && this.flooding.isAvailable(false);
+  }
+
   /** Returns the time to wait for an acknowledgment from a destination, in milliseconds. */
   ackTimeoutFor(destination: string): number {
     return Math.max(this.hopTimeoutFor(this.routes.nextHop(destination)), 2 * (this.roundTrips.get(destination) ?? 0));

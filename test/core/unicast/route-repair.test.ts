@@ -341,6 +341,25 @@ describe('holding packets', () => {
     expect(parked.count).toBe(0);
   });
 
+  test('in the course mode, a node looks for another route if its next hop went silent before its first Status', () => {
+    const start = () =>
+      new CourseHarness({ peers: [a, b], settings: { extensions: true } })
+        .receive(a, rumor('Ann', 1, 'x'))
+        .receive(b, SUPPORT);
+    const send = (node: NodeHarness) => {
+      node.clear().run(({ services }) => services.sendPrivate('hi', 'Ann'));
+      const sent = node.takeSent().filter(({ packet }) => packet.kind === 'private' || packet.kind === 'routeRequest');
+      return sent.map(({ packet, to }) => [packet.kind, to]);
+    };
+    expect(send(start())).toEqual([['private', a]]);
+    expect(send(start().receive(a, courseVector()).wait(5_000))).toEqual([['private', a]]);
+    const node = start().wait(5_000);
+    expect(send(node)).toEqual([['routeRequest', b]]);
+    // If the discovery fails, the message still takes the old route.
+    const sent = node.wait(3_000).takeSent();
+    expect(sent.filter(({ packet }) => packet.kind === 'private').map(({ to }) => to)).toEqual([a]);
+  });
+
   test('in the course mode, a node reports a private message that it gives up on, and then stays silent', () => {
     const node = courseRelay();
     sendToBob(node);
