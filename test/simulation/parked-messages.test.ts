@@ -12,11 +12,11 @@ const PER_DESTINATION = LIMITS.heldPackets / 4;
 /** Time within which a message on a silent route is parked, in milliseconds. */
 const PARKING_MS = 45_000;
 
-/** Changes a limit, and returns a function that restores it. */
-function setLimit(name: 'parkedMessageBytes' | 'parkedDestinations', value: number): () => void {
-  const before = LIMITS[name];
-  Object.assign(LIMITS, { [name]: value });
-  return () => void Object.assign(LIMITS, { [name]: before });
+/** Changes the limit on the total size of the parked messages, and returns a function that restores it. */
+function setLimit(parkedMessageBytes: number): () => void {
+  const before = LIMITS.parkedMessageBytes;
+  Object.assign(LIMITS, { parkedMessageBytes });
+  return () => void Object.assign(LIMITS, { parkedMessageBytes: before });
 }
 
 /** Starts a star around n1. The sender is n0, which has a route to every node. */
@@ -154,7 +154,7 @@ describe('the limits of parked messages', { tags: ['slow'] }, () => {
   test('a full queue refuses messages to absent destinations, loses none, and does not slow a neighbor', () => {
     const { network, sender, send, received, isolate } = startStar(5);
     const heal = isolate(2, 3);
-    onTestFinished(setLimit('parkedMessageBytes', 500));
+    onTestFinished(setLimit(500));
     send('waiting');
     network.run(PARKING_MS);
     expect(() => send('refused')).toThrow(expect.objectContaining({ code: 'NO_ROUTE' }));
@@ -172,7 +172,7 @@ describe('the limits of parked messages', { tags: ['slow'] }, () => {
 
   test('destinations that respond and then fall silent add one message each beyond twice the limit', () => {
     const { network, sender, send, received, isolate } = startStar(7);
-    onTestFinished(setLimit('parkedMessageBytes', 100_000));
+    onTestFinished(setLimit(100_000));
     const accepted = [2, 3, 4, 5].map((to) => {
       send('probe', to);
       network.run(100);
@@ -190,18 +190,21 @@ describe('the limits of parked messages', { tags: ['slow'] }, () => {
     expect(received(6)).toEqual(['one', 'two']);
   });
 
-  test('beyond the limit on destinations, a node gives up the longest absence and reports that', () => {
-    const { network, send, received, isolate, steps } = startStar(4);
-    const heal = isolate(2, 3);
-    onTestFinished(setLimit('parkedDestinations', 1));
-    for (const to of [2, 3]) {
+  test('at three times the limit, a node refuses all messages instead of giving up an accepted message', () => {
+    const { network, send, received, isolate, steps } = startStar(6);
+    const heal = isolate(2, 3, 4);
+    onTestFinished(setLimit(500));
+    for (const to of [2, 3, 4]) {
       send('waiting', to);
       network.run(PARKING_MS);
     }
+    expect(() => send('refused', 5)).toThrow('too many private messages are waiting for unreachable nodes');
     heal();
     network.run(31_000);
-    expect([received(2), received(3)]).toEqual([[], ['waiting']]);
-    expect(steps.filter((step) => step === 'undelivered')).toHaveLength(1);
+    send('accepted', 5);
+    network.run(1_000);
+    expect([2, 3, 4, 5].map((to) => received(to))).toEqual([['waiting'], ['waiting'], ['waiting'], ['accepted']]);
+    expect(steps).not.toContain('undelivered');
   });
 
   test('the searches of a hub that is cut off cost the same number of datagrams for each destination', () => {
