@@ -135,7 +135,7 @@ def test_slow_write(start_cluster):
 
 @pytest.mark.points(5)
 def test_writer_crashes(start_cluster):
-    # Only n1 saves the first write of n2. The second write, after a restart, knows nothing of it.
+    # Only n1 saves the first write of n2. After a restart, n2 writes again without having seen the first write.
     cluster = start_cluster(3)
     cluster.network.restart("n2")
     cluster.call("n2", "get", "y")
