@@ -103,6 +103,24 @@ export function messageKindOf(packet: WirePacket): MessageKind {
   return isStatusPacket(packet) ? 'status' : isRumor(packet) ? 'rumor' : packet.kind;
 }
 
+/**
+ * Returns the number of broadcast messages in a datagram: its simple message, or its rumors other than route rumors. A
+ * fragmented rumor is counted with its first fragment.
+ */
+export function countMessages(datagram: WirePacket): number {
+  if (datagram.kind === 'bundle') return datagram.rumors.reduce((sum, { kind }) => sum + (kind === 'rumor' ? 1 : 0), 0);
+  if (datagram.kind === 'fragment')
+    return datagram.index === 0 && (datagram.data[0] as number) >>> 3 === PACKET_FIELD_NUMBERS.rumor ? 1 : 0;
+  return datagram.kind === 'rumor' || datagram.kind === 'simple' ? 1 : 0;
+}
+
+/** Returns the packets that a datagram contains for the core, in processing order. */
+export function unbundle(datagram: WirePacket): readonly Packet[] {
+  if (datagram.kind === 'strategyMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
+  if (datagram.kind !== 'bundle') return isPathPacket(datagram) ? [] : [datagram];
+  return [...datagram.rumors, datagram.tree, datagram.checkpoint].filter((packet) => packet !== undefined);
+}
+
 /** The GossipPacket field number of each message kind (proto/peerster/v1/gossip.proto). */
 export const PACKET_FIELD_NUMBERS = {
   simple: 1,
@@ -276,6 +294,27 @@ function readMessage(field: number, dialect: Dialect, isShared: boolean): WirePa
  */
 const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 
+/** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
+export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
+  if (isRumor(packet) || (packet.kind === 'bundle' && !packet.tree && !packet.checkpoint)) return encodeRumors(packet);
+  const size = writePacket(packet, dialect, 0);
+  const bytes = allocateDatagram(size);
+  if (size > MAX_LOOP_COPY_BYTES) bytes.set(scratch.subarray(0, size));
+  else for (let offset = 0; offset < size; offset++) bytes[offset] = scratch[offset] as number;
+  return bytes;
+}
+
+/** Encodes rumors directly into their datagram. Their size is known in advance, so each payload is copied only once. */
+function encodeRumors(packet: Rumor | Bundle): Uint8Array {
+  const isBundle = packet.kind === 'bundle';
+  const size = isBundle ? packet.rumors.reduce((sum, each) => sum + rumorSizeInBundle(each), 0) : rumorSize(packet);
+  // The tag of a bundle takes two bytes.
+  const bytes = allocateDatagram(bytesFieldSize(size) + (isBundle ? 1 : 0));
+  const tag = (PACKET_FIELD_NUMBERS[isBundle ? 'bundle' : 'rumor'] << 3) | WireType.bytes;
+  writeBody(packet, 'course', bytes, writeUintField(bytes, 0, tag, size));
+  return bytes;
+}
+
 /** Returns the size of the encoded packet, in bytes. */
 export function encodedSize(packet: WirePacket): number {
   if (isRumor(packet)) return rumorSizeInBundle(packet);
@@ -344,27 +383,6 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
     default:
       return SEARCH_REPLY_FORMAT.write(packet, target, offset);
   }
-}
-
-/** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
-export function encode(packet: WirePacket, dialect: Dialect): Uint8Array {
-  if (isRumor(packet) || (packet.kind === 'bundle' && !packet.tree && !packet.checkpoint)) return encodeRumors(packet);
-  const size = writePacket(packet, dialect, 0);
-  const bytes = allocateDatagram(size);
-  if (size > MAX_LOOP_COPY_BYTES) bytes.set(scratch.subarray(0, size));
-  else for (let offset = 0; offset < size; offset++) bytes[offset] = scratch[offset] as number;
-  return bytes;
-}
-
-/** Encodes rumors directly into their datagram. Their size is known in advance, so each payload is copied only once. */
-function encodeRumors(packet: Rumor | Bundle): Uint8Array {
-  const isBundle = packet.kind === 'bundle';
-  const size = isBundle ? packet.rumors.reduce((sum, each) => sum + rumorSizeInBundle(each), 0) : rumorSize(packet);
-  // The tag of a bundle takes two bytes.
-  const bytes = allocateDatagram(bytesFieldSize(size) + (isBundle ? 1 : 0));
-  const tag = (PACKET_FIELD_NUMBERS[isBundle ? 'bundle' : 'rumor'] << 3) | WireType.bytes;
-  writeBody(packet, 'course', bytes, writeUintField(bytes, 0, tag, size));
-  return bytes;
 }
 
 /** Encodes a rumor unless it already has its `encoding`, so that all later writes copy the same bytes. */
@@ -573,24 +591,6 @@ function writeBundle({ rumors, tree, checkpoint }: Bundle, target: Uint8Array, o
   if (checkpoint === undefined) return end;
   const body = beginLengthDelimitedField(target, end, BUNDLE_CHECKPOINT);
   return endLengthDelimitedField(target, body, CHECKPOINT_FORMAT.write(checkpoint, target, body));
-}
-
-/**
- * Returns the number of broadcast messages in a datagram: its simple message, or its rumors other than route rumors. A
- * fragmented rumor is counted with its first fragment.
- */
-export function countMessages(datagram: WirePacket): number {
-  if (datagram.kind === 'bundle') return datagram.rumors.reduce((sum, { kind }) => sum + (kind === 'rumor' ? 1 : 0), 0);
-  if (datagram.kind === 'fragment')
-    return datagram.index === 0 && (datagram.data[0] as number) >>> 3 === PACKET_FIELD_NUMBERS.rumor ? 1 : 0;
-  return datagram.kind === 'rumor' || datagram.kind === 'simple' ? 1 : 0;
-}
-
-/** Returns the packets that a datagram contains for the core, in processing order. */
-export function unbundle(datagram: WirePacket): readonly Packet[] {
-  if (datagram.kind === 'strategyMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
-  if (datagram.kind !== 'bundle') return isPathPacket(datagram) ? [] : [datagram];
-  return [...datagram.rumors, datagram.tree, datagram.checkpoint].filter((packet) => packet !== undefined);
 }
 
 const TREE_ENTRIES = 0x0a;

@@ -582,6 +582,29 @@ class EventLoop:
         kind = self._batch[0].WhichOneof("payload") if self._batch else None
         return not self._is_batch_stale and self._starting_count == 0 and kind not in ("started", "stopped")
 
+    def _schedule(self, delay: int, callback: Callable[[], object], app: Application | None, repeats: bool) -> Timer:
+        if repeats and delay == 0:
+            raise ValueError("invalid interval 0: must be positive")
+        description = _describe("timer", callback, app)
+        request = pb.LoopTimer(id=next(self._timer_ids), task_id=app._task_id if app else 0, handler=description)
+        request.due_time.FromNanoseconds(self._clock() + delay)
+        if repeats:
+            request.interval.FromNanoseconds(delay)
+        timer = Timer(self, request, callback)
+        if app is None or app._task_id in self._apps:
+            self._timers[request.id] = timer
+            self._new_timers.append(request)
+            self._wake()
+        return timer
+
+    def _wake(self) -> None:
+        if self._is_waiting:
+            self._interrupt_source()
+
+    def _interrupt_source(self) -> None:
+        if self._source is not None:
+            self._source.interrupt()
+
     def _dispatch(self, event: pb.LoopEvent) -> None:
         """Runs at most one handler. The event stays in the batch until its last handler begins."""
         kind = event.WhichOneof("payload") or ""
@@ -612,51 +635,40 @@ class EventLoop:
             self._abort(task_id)
             self._discard_instance(task_id)
 
-    def _try_hold(self, app: Application, event: pb.LoopEvent, subscriptions: list[_Subscription]) -> bool:
-        """Returns whether an event must wait, because of a hold or because released events precede it."""
-        message = convert(Message, event.message) if event.HasField("message") else None
-        held = HeldEvent(message, None, [], [])
-        for each in subscriptions:
-            held.calls.append((each.description, partial(each.handler, message) if message else each.handler))
-        if message is not None:
-            held.sequence = find_sequence(message, are_epochs_ordered=self._check_epoch_order(app))
-            if not _is_notice(event):
-                held.holds = [each for each in list(self._holds) if resolve(each._predicate(app.name, message))]
-        if app._held.try_add(held):
-            if message and app._held.streaks[message.origin] == 1:
-                self._trace_hold(app, f"holds messages from {message.origin}, starting with: {message.text[:100]}")
-        elif app._released:
-            self._schedule_released(app, held)
-        else:
-            return False
-        return True
+    def _invoke(self, task_id: int, description: str, function: Callable[[], object]) -> None:
+        self._continue(_Invocation(self, task_id, description, function), None)
 
-    def _check_epoch_order(self, app: Application) -> bool:
-        """Returns whether an origin may have storage, which keeps its broadcasts in order across restarts."""
-        if self._are_epochs_ordered is None:  # In an emulated network, either all nodes have storage or none has.
-            self._are_epochs_ordered = self._virtual_start is None or (app.node.info()).storage is not None
-        return self._are_epochs_ordered
+    def _continue(self, invocation: _Invocation, result: pb.CallResult | None) -> None:
+        """Runs a handler until it returns or the server suspends it."""
+        self._invocation = invocation
+        try:
+            while (call := self._run_fiber(invocation, result)) is not None:
+                response = self._exchange(call=call)
+                if not response.HasField("result"):
+                    invocation.awaited_call = call
+                    self._suspended[invocation.task_id] = invocation
+                    return
+                result = response.result
+        except BaseException:
+            with use_environment(self._environment_of(invocation.task_id)):
+                invocation.fiber.abort()
+            raise
+        finally:
+            self._invocation = None
 
-    def _end_hold(self, hold: Hold) -> None:
-        self._holds.remove(hold)
-        for app in self._apps.values():
-            released = app._held.take_released()
-            for origin, count in Counter(each.message.origin for each in released if each.message).items():
-                self._trace_hold(app, f"releases {count} {'message' if count == 1 else 'messages'} from {origin}")
-            for held in released:
-                self._schedule_released(app, held)
-
-    def _schedule_released(self, app: Application, held: HeldEvent) -> None:
-        """Runs the handlers as timers. The queue keeps their order even if the estimate of a real clock steps back."""
-        for description, call in held.calls:
-            app._released.append(call)
-            app.call_later(0, lambda: app._released.popleft()())._request.handler = description
-
-    def _trace_hold(self, app: Application, action: str) -> None:
-        """Adds a log line, because the trace records a delivery as soon as the node has the message."""
-        if self._methods:
-            line = pb.LogLine(level="INFO", text=f"the test {action}")
-            self._add_output(pb.HandlerOutput(task_id=app._task_id, log=line))
+    def _run_fiber(self, invocation: _Invocation, result: pb.CallResult | None) -> pb.HandlerCall | None:
+        """Returns the handler's next call, or None at its end. Raises HANDLER_FAILED if the handler fails."""
+        try:
+            with use_environment(self._environment_of(invocation.task_id)):
+                return invocation.fiber.run(result)
+        except Exception as error:
+            where = f"{invocation.description} failed at {self._clock() / SECOND_NS:.3f} s"
+            if isinstance(error, PeersterError) and not self._is_closed:
+                self._exchange(next=pb.NextEvents())
+                if pb.LoopEvent(task_id=invocation.task_id, stopped=True) in self._batch:
+                    return None  # The application has crashed together with its node.
+            self._trace_error(invocation.task_id, describe_exception(error))
+            raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
 
     def _start_instance(self, task_id: int, started: pb.ApplicationStarted) -> None:
         factory, instances = self._factories[started.factory_id]
@@ -704,63 +716,51 @@ class EventLoop:
             with suppress(Exception), use_environment(self._environment_of(task_id)):
                 invocation.fiber.abort()
 
-    def _invoke(self, task_id: int, description: str, function: Callable[[], object]) -> None:
-        self._continue(_Invocation(self, task_id, description, function), None)
+    def _try_hold(self, app: Application, event: pb.LoopEvent, subscriptions: list[_Subscription]) -> bool:
+        """Returns whether an event must wait, because of a hold or because released events precede it."""
+        message = convert(Message, event.message) if event.HasField("message") else None
+        held = HeldEvent(message, None, [], [])
+        for each in subscriptions:
+            held.calls.append((each.description, partial(each.handler, message) if message else each.handler))
+        if message is not None:
+            held.sequence = find_sequence(message, are_epochs_ordered=self._check_epoch_order(app))
+            if not _is_notice(event):
+                held.holds = [each for each in list(self._holds) if resolve(each._predicate(app.name, message))]
+        if app._held.try_add(held):
+            if message and app._held.streaks[message.origin] == 1:
+                self._trace_hold(app, f"holds messages from {message.origin}, starting with: {message.text[:100]}")
+        elif app._released:
+            self._schedule_released(app, held)
+        else:
+            return False
+        return True
 
-    def _continue(self, invocation: _Invocation, result: pb.CallResult | None) -> None:
-        """Runs a handler until it returns or the server suspends it."""
-        self._invocation = invocation
-        try:
-            while (call := self._run_fiber(invocation, result)) is not None:
-                response = self._exchange(call=call)
-                if not response.HasField("result"):
-                    invocation.awaited_call = call
-                    self._suspended[invocation.task_id] = invocation
-                    return
-                result = response.result
-        except BaseException:
-            with use_environment(self._environment_of(invocation.task_id)):
-                invocation.fiber.abort()
-            raise
-        finally:
-            self._invocation = None
+    def _check_epoch_order(self, app: Application) -> bool:
+        """Returns whether an origin may have storage, which keeps its broadcasts in order across restarts."""
+        if self._are_epochs_ordered is None:  # In an emulated network, either all nodes have storage or none has.
+            self._are_epochs_ordered = self._virtual_start is None or (app.node.info()).storage is not None
+        return self._are_epochs_ordered
 
-    def _run_fiber(self, invocation: _Invocation, result: pb.CallResult | None) -> pb.HandlerCall | None:
-        """Returns the handler's next call, or None at its end. Raises HANDLER_FAILED if the handler fails."""
-        try:
-            with use_environment(self._environment_of(invocation.task_id)):
-                return invocation.fiber.run(result)
-        except Exception as error:
-            where = f"{invocation.description} failed at {self._clock() / SECOND_NS:.3f} s"
-            if isinstance(error, PeersterError) and not self._is_closed:
-                self._exchange(next=pb.NextEvents())
-                if pb.LoopEvent(task_id=invocation.task_id, stopped=True) in self._batch:
-                    return None  # The application has crashed together with its node.
-            self._trace_error(invocation.task_id, describe_exception(error))
-            raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
+    def _end_hold(self, hold: Hold) -> None:
+        self._holds.remove(hold)
+        for app in self._apps.values():
+            released = app._held.take_released()
+            for origin, count in Counter(each.message.origin for each in released if each.message).items():
+                self._trace_hold(app, f"releases {count} {'message' if count == 1 else 'messages'} from {origin}")
+            for held in released:
+                self._schedule_released(app, held)
 
-    def _schedule(self, delay: int, callback: Callable[[], object], app: Application | None, repeats: bool) -> Timer:
-        if repeats and delay == 0:
-            raise ValueError("invalid interval 0: must be positive")
-        description = _describe("timer", callback, app)
-        request = pb.LoopTimer(id=next(self._timer_ids), task_id=app._task_id if app else 0, handler=description)
-        request.due_time.FromNanoseconds(self._clock() + delay)
-        if repeats:
-            request.interval.FromNanoseconds(delay)
-        timer = Timer(self, request, callback)
-        if app is None or app._task_id in self._apps:
-            self._timers[request.id] = timer
-            self._new_timers.append(request)
-            self._wake()
-        return timer
+    def _schedule_released(self, app: Application, held: HeldEvent) -> None:
+        """Runs the handlers as timers. The queue keeps their order even if the estimate of a real clock steps back."""
+        for description, call in held.calls:
+            app._released.append(call)
+            app.call_later(0, lambda: app._released.popleft()())._request.handler = description
 
-    def _wake(self) -> None:
-        if self._is_waiting:
-            self._interrupt_source()
-
-    def _interrupt_source(self) -> None:
-        if self._source is not None:
-            self._source.interrupt()
+    def _trace_hold(self, app: Application, action: str) -> None:
+        """Adds a log line, because the trace records a delivery as soon as the node has the message."""
+        if self._methods:
+            line = pb.LogLine(level="INFO", text=f"the test {action}")
+            self._add_output(pb.HandlerOutput(task_id=app._task_id, log=line))
 
     def _open(self) -> NetworkSource | NodeSource:
         if self._is_closed:
