@@ -1,8 +1,12 @@
 # Generated from peerster.aio by scripts/generate/unasync.py. DO NOT EDIT.
 """An event loop that runs applications on the nodes of a network, or on one standalone node.
 
-The source decides the order of all events and timers, and the loop only runs their handlers (docs/design/event-loop.md).
-Internally, times are integer nanoseconds of network time.
+A *source* (_event_sources.py) decides the order of all events and timers, and the loop only runs their handlers. For a
+network, the source is a stream to the network's server. The loop requests a *batch* of events, and reports how many of
+them it has *consumed*. Each event belongs to a *task*, which is an instance of an application or a timer of the loop
+itself. See docs/design/event-loop.md. Internally, times are integer nanoseconds of network time.
+
+Read ``_run_handlers``, ``_dispatch`` and ``_continue`` first.
 
 The outputs of handlers, which are best-effort sends, log lines and errors, travel with the next request. Invariant: the
 server has all outputs and consumed events before a run ends, and before the run makes a call outside the loop's stream.
@@ -57,6 +61,7 @@ from peerster.v1alpha import network_pb2 as pb
 
 _MODELS: dict[str, type] = {"message": Message, "member_snapshot": MemberSnapshot, "member_change": MemberChange}
 _MAX_PAYLOAD_BYTES = 8_192
+"""A node's limit. A larger best-effort send is a call, so that its error reaches the handler."""
 _MAX_OUTPUTS_PER_REQUEST = 256
 """Keeps a request with the largest outputs below gRPC's limit of 4 MiB."""
 
@@ -190,7 +195,7 @@ class _Invocation:
 
     def _main(self, run: Callable[[], object]) -> None:
         current_handler.set(self)
-        log_sink.set(self._log if self._loop._methods else None)
+        log_sink.set(self._log if self._loop._is_network else None)
         resolve(run())
 
     def _log(self, record: LogRecord) -> None:
@@ -200,17 +205,19 @@ class _Invocation:
     def send_best_effort(
         self, node: object, destination: str, payload: str | bytes, call: Callable[[], Result[SentMessage]]
     ) -> SentMessage:
-        """Only the node can validate a destination and a kind of payload, so the first such send is a call."""
+        """Queues a send as an output if possible, which saves the round trip of ``call``.
+
+        Only the node can validate a destination and a kind of payload, so the first such send is a call.
+        """
         loop, app = self._loop, self._loop._apps.get(self.task_id)
         size = len(payload.encode() if isinstance(payload, str) else payload)
-        if app is None or node is not app.node or loop._virtual_start is None or not 0 < size <= _MAX_PAYLOAD_BYTES:
+        if app is None or node is not app.node or not loop._is_virtual or not 0 < size <= _MAX_PAYLOAD_BYTES:
             return resolve(call())
         field = "text" if isinstance(payload, str) else "data"
         sent = app._accepted_sends.get((destination, field))
         if sent is None or self._call_count or loop._full_requests or not self.fiber.is_current():
-            sent = replace(
-                resolve(call()), resume_token=""
-            )  # The log position would be outdated for later sends.
+            # The log position would be outdated for later sends.
+            sent = replace(resolve(call()), resume_token="")
             app._accepted_sends[destination, field] = sent
         else:
             output = pb.HandlerOutput(task_id=self.task_id)
@@ -232,7 +239,7 @@ class _Invocation:
             self._call_count -= 1
 
     def tunnel(self, stub: object, request: Any, metadata: Metadata, timeout: float | None) -> TunneledCall | None:
-        if (method := self._loop._methods.get(stub)) is None or not self.fiber.can_ask():
+        if (method := self._loop._tunneled_methods.get(stub)) is None or not self.fiber.can_ask():
             return None
         call = pb.HandlerCall(
             task_id=self.task_id,
@@ -305,33 +312,44 @@ class EventLoop:
         if _nanoseconds("clock_skew", clock_skew) and isinstance(target, Node):
             raise ValueError("clock_skew requires a network, because the offsets are drawn from its seed")
         self._target, self._clock_skew = target, clock_skew
-        self._methods = _tunneled_methods(target) if isinstance(target, Network) else {}
-        self._directory = Directory(target, is_network=isinstance(target, Network))
+        self._is_network = isinstance(target, Network)
+        self._tunneled_methods = _find_tunneled_methods(target) if isinstance(target, Network) else {}
+        self._directory = Directory(target, is_network=self._is_network)
         self._source: NetworkSource | NodeSource | None = None
-        self._factories: list[tuple[Callable[[Application], object], dict[str, Any]]] = []
-        self._apps: dict[int, Application] = {}
-        self._holds: list[Hold] = []
-        self._are_epochs_ordered: bool | None = None  # None until the first message meets a hold.
-        self._starting_count = 0
-        self._suspended: dict[int, _Invocation] = {}
-        self._invocation: _Invocation | None = None
-        self._timers: dict[int, Timer] = {}
-        self._timer_ids = itertools.count(1)
-        self._new_timers: deque[pb.LoopTimer] = deque()
-        self._canceled_timers: deque[int] = deque()
-        self._batch: deque[pb.LoopEvent] = deque()
-        self._consumed_count = 0
-        self._outputs: list[pb.HandlerOutput] = []
-        self._full_requests: deque[pb.RunEventLoopRequest] = deque()  # Earlier outputs, which fill whole requests.
         self._stream_lock = Lock()
         self._start_lock = Lock()
         self._test_threads: set[threading.Thread] = set()  # The threads that have run the loop.
+        self._is_running = self._is_waiting = self._is_closed = False
+
+        # Applications and their handlers. The keys of _apps and _suspended are task IDs.
+        self._factories: list[tuple[Callable[[Application], object], dict[str, Any]]] = []
+        self._apps: dict[int, Application] = {}
+        self._starting_count = 0  # The factories that have been called and have not returned yet.
+        self._suspended: dict[int, _Invocation] = {}
+        self._running_invocation: _Invocation | None = None
+        self._timers: dict[int, Timer] = {}
+        self._timer_ids = itertools.count(1)
+        self._holds: list[Hold] = []
+        self._are_epochs_ordered: bool | None = None  # None until the first message meets a hold.
+
+        # The changes that the next request reports to the source.
+        self._new_timers: deque[pb.LoopTimer] = deque()
+        self._canceled_timers: deque[int] = deque()
+        self._consumed_count = 0
+        self._outputs: list[pb.HandlerOutput] = []
+        self._full_requests: deque[pb.RunEventLoopRequest] = deque()  # Earlier outputs, which fill whole requests.
+
+        # The batch, which becomes stale if a node changes or ``start`` is called.
+        self._batch: deque[pb.LoopEvent] = deque()
+        self._is_batch_stale = False
         self._network_id = ""
         self._node_change_count = 0
-        self._virtual_start: int | None = None
-        self._known_time, self._known_at = 0, 0
-        self._is_batch_stale = self._was_clock_read = False
-        self._is_running = self._is_waiting = self._is_closed = False
+
+        # The clock.
+        self._virtual_start: int | None = None  # The Unix time at network time 0, or None in real time.
+        self._known_time, self._known_at = 0, 0  # The latest reported network time, and monotonic_ns() at the report.
+        self._was_clock_read = False
+
         track(self)
         call_if_sync(uninterrupted(self._open))
 
@@ -359,7 +377,7 @@ class EventLoop:
             self._source.close()
         for task_id in list(self._suspended):
             self._abort(task_id)
-        self._release(*self._apps.values())
+        self._run_stop_hooks(*self._apps.values())
 
     def start[Instance](
         self, factory: Callable[[Application], Result[Instance]], *nodes: Nodes
@@ -383,7 +401,7 @@ class EventLoop:
                 already has an application; code UNAVAILABLE if a standalone node is unreachable.
         """
         _describe("start function", factory, None)  # An invalid factory must not occupy the nodes.
-        is_in_handler = self._invocation is not None and current_handler.get() is self._invocation
+        is_in_handler = self._running_invocation is not None and current_handler.get() is self._running_invocation
         if self._is_running and not is_in_handler:
             raise invalid_state("the event loop is already running: call start from a handler, or between runs")
         instances: dict[str, Instance] = {}
@@ -402,7 +420,7 @@ class EventLoop:
     ) -> None:
         self._factories.append((factory, instances))  # Reserves the ID before a concurrent call can take it.
         self._exchange(start=pb.StartApplications(factory_id=len(self._factories) - 1, nodes=nodes))
-        if isinstance(self._target, Network) and self._virtual_start is not None and not self._is_closed:
+        if isinstance(self._target, Network) and self._is_virtual and not self._is_closed:
             self._target._wait_checks.add(self._check_wait)
         self._is_batch_stale = True
 
@@ -501,7 +519,7 @@ class EventLoop:
         limit = None if timeout is None else _nanoseconds("timeout", to.timeout_seconds(timeout))
         if self._run(condition, limit) or limit is None:
             return
-        clock = "real" if self._virtual_start is None else "virtual"
+        clock = "virtual" if self._is_virtual else "real"
         message = f"the condition was still false after {limit / SECOND_NS:g} s of {clock} time"
         message += "".join(f"; {each.description} is waiting for a call" for each in [*self._suspended.values()][:3])
         if isinstance(self._target, Network) and not (explanation := self._target.explain()).converged:
@@ -518,6 +536,8 @@ class EventLoop:
                 "use loop.run_for(seconds) or loop.run_until(condition), or close the loop first"
             )
 
+    # Running the loop.
+
     def _run(self, condition: Callable[[], object] | None, duration: int | None) -> bool:
         """Returns true as soon as the condition holds, or false after the duration."""
         return run_with_checkpoints(partial(self._run_exclusively, condition, duration), self._interrupt_source)
@@ -532,7 +552,7 @@ class EventLoop:
         outer_flush = current_flush.get()
         current_flush.set(self._flush)
         try:
-            with capture_logs() if self._methods else nullcontext():
+            with capture_logs() if self._is_network else nullcontext():
                 is_met = self._run_handlers(condition, duration, checkpoint)
             self._flush()
             return is_met
@@ -551,9 +571,9 @@ class EventLoop:
         self, condition: Callable[[], object] | None, duration: int | None, checkpoint: Callable[[], None]
     ) -> bool:
         self._exchange(next=pb.NextEvents())
-        wait = pb.NextEvents(wait=True, has_condition=condition is not None)
+        wait_request = pb.NextEvents(wait=True, has_condition=condition is not None)
         if duration is not None:
-            wait.deadline.FromNanoseconds(self._known_time + duration)
+            wait_request.deadline.FromNanoseconds(self._known_time + duration)
         has_ended = False
         while True:
             checkpoint()
@@ -561,21 +581,21 @@ class EventLoop:
                 self._was_clock_read = False
                 if _is_met(resolve(condition())):
                     return True
-                wait.condition_read_clock = self._was_clock_read
+                wait_request.condition_read_clock = self._was_clock_read
             if has_ended:
                 return False
             if self._is_batch_stale or self._is_closed:
                 self._exchange(next=pb.NextEvents())
             elif self._batch:
                 self._dispatch(self._batch[0])
-                if self._outputs and self._virtual_start is None:  # Real time passes during the next handler.
+                if self._outputs and not self._is_virtual:  # Real time passes during the next handler.
                     self._flush()
             else:
                 self._is_waiting = True
-                wait.canceled_call_task_ids[:] = [
+                wait_request.canceled_call_task_ids[:] = [
                     task_id for task_id, each in self._suspended.items() if each.awaited_call in each.canceled_calls
                 ]
-                has_ended = (self._exchange(next=wait)).deadline_reached
+                has_ended = (self._exchange(next=wait_request)).deadline_reached
                 self._is_waiting = False
 
     def _are_instances_current(self) -> bool:
@@ -605,21 +625,25 @@ class EventLoop:
         if self._source is not None:
             self._source.interrupt()
 
+    # Running handlers.
+
     def _dispatch(self, event: pb.LoopEvent) -> None:
         """Runs at most one handler. The event stays in the batch until its last handler begins."""
         kind = event.WhichOneof("payload") or ""
         task_id = event.task_id
         app = self._apps.get(task_id)
-        subscription = None
+        subscription, has_more_handlers = None, False
         if app is not None and kind in app._subscriptions:
             if not app._remaining:
                 selected = [each for each in app._subscriptions[kind] if _selects(each, event)]
                 may_wait = selected and (self._holds or app._released) and kind in ("message", "caught_up")
                 app._remaining = [] if may_wait and self._try_hold(app, event, selected) else selected
             subscription = app._remaining.pop(0) if app._remaining else None
-        if not (app and subscription and app._remaining):
+            has_more_handlers = bool(app._remaining)
+        if not has_more_handlers:
             self._batch.popleft()
             self._consumed_count += 1
+
         if subscription is not None:
             arguments: list[object] = [convert(_MODELS[kind], getattr(event, kind))] if kind in _MODELS else []
             self._invoke(task_id, subscription.description, partial(subscription.handler, *arguments))
@@ -640,7 +664,7 @@ class EventLoop:
 
     def _continue(self, invocation: _Invocation, result: pb.CallResult | None) -> None:
         """Runs a handler until it returns or the server suspends it."""
-        self._invocation = invocation
+        self._running_invocation = invocation
         try:
             while (call := self._run_fiber(invocation, result)) is not None:
                 response = self._exchange(call=call)
@@ -654,7 +678,7 @@ class EventLoop:
                 invocation.fiber.abort()
             raise
         finally:
-            self._invocation = None
+            self._running_invocation = None
 
     def _run_fiber(self, invocation: _Invocation, result: pb.CallResult | None) -> pb.HandlerCall | None:
         """Returns the handler's next call, or None at its end. Raises HANDLER_FAILED if the handler fails."""
@@ -669,6 +693,8 @@ class EventLoop:
                     return None  # The application has crashed together with its node.
             self._trace_error(invocation.task_id, describe_exception(error))
             raise _handler_failed(f"{where}: {type(error).__name__}: {error}") from error
+
+    # Starting and stopping applications.
 
     def _start_instance(self, task_id: int, started: pb.ApplicationStarted) -> None:
         factory, instances = self._factories[started.factory_id]
@@ -689,13 +715,14 @@ class EventLoop:
 
     def _discard_instance(self, task_id: int) -> None:
         if app := self._apps.pop(task_id, None):
-            self._factories[app._started.factory_id][1].pop(app.name, None)
+            _, instances = self._factories[app._started.factory_id]
+            instances.pop(app.name, None)
             for timer in list(self._timers.values()):
                 if timer._request.task_id == task_id:
                     timer.cancel()
-            self._release(app)
+            self._run_stop_hooks(app)
 
-    def _release(self, *apps: Application) -> None:
+    def _run_stop_hooks(self, *apps: Application) -> None:
         failures = []
         for app in apps:
             on_stop, app._on_stop = app._on_stop, None
@@ -716,6 +743,8 @@ class EventLoop:
             with suppress(Exception), use_environment(self._environment_of(task_id)):
                 invocation.fiber.abort()
 
+    # Holding messages.
+
     def _try_hold(self, app: Application, event: pb.LoopEvent, subscriptions: list[_Subscription]) -> bool:
         """Returns whether an event must wait, because of a hold or because released events precede it."""
         message = convert(Message, event.message) if event.HasField("message") else None
@@ -724,7 +753,7 @@ class EventLoop:
             held.calls.append((each.description, partial(each.handler, message) if message else each.handler))
         if message is not None:
             held.sequence = find_sequence(message, are_epochs_ordered=self._check_epoch_order(app))
-            if not _is_notice(event):
+            if not _is_gap_or_truncation(event):
                 held.holds = [each for each in list(self._holds) if resolve(each._predicate(app.name, message))]
         if app._held.try_add(held):
             if message and app._held.streaks[message.origin] == 1:
@@ -738,7 +767,7 @@ class EventLoop:
     def _check_epoch_order(self, app: Application) -> bool:
         """Returns whether an origin may have storage, which keeps its broadcasts in order across restarts."""
         if self._are_epochs_ordered is None:  # In an emulated network, either all nodes have storage or none has.
-            self._are_epochs_ordered = self._virtual_start is None or (app.node.info()).storage is not None
+            self._are_epochs_ordered = not self._is_virtual or (app.node.info()).storage is not None
         return self._are_epochs_ordered
 
     def _end_hold(self, hold: Hold) -> None:
@@ -754,19 +783,22 @@ class EventLoop:
         """Runs the handlers as timers. The queue keeps their order even if the estimate of a real clock steps back."""
         for description, call in held.calls:
             app._released.append(call)
-            app.call_later(0, lambda: app._released.popleft()())._request.handler = description
+            timer = app.call_later(0, lambda: app._released.popleft()())
+            timer._request.handler = description
 
     def _trace_hold(self, app: Application, action: str) -> None:
         """Adds a log line, because the trace records a delivery as soon as the node has the message."""
-        if self._methods:
+        if self._is_network:
             line = pb.LogLine(level="INFO", text=f"the test {action}")
             self._add_output(pb.HandlerOutput(task_id=app._task_id, log=line))
+
+    # Exchanging requests with the source.
 
     def _open(self) -> NetworkSource | NodeSource:
         if self._is_closed:
             raise client_closed("the event loop is closed")
         if self._source is None:
-            target, is_network = self._target, isinstance(self._target, Network)
+            target, is_network = self._target, self._is_network
             source = NetworkSource(target) if isinstance(target, Network) else NodeSource(target)
             options = pb.OpenLoop(network=target.name if is_network else "", clock_skew=to.duration(self._clock_skew))
             response = source.exchange(pb.RunEventLoopRequest(open=options))
@@ -786,7 +818,7 @@ class EventLoop:
             self._full_requests.append(self._take_outputs())
 
     def _trace_error(self, task_id: int, description: str) -> None:
-        if self._methods:
+        if self._is_network:
             self._add_output(pb.HandlerOutput(task_id=task_id, error=description))
 
     def _take_outputs(self, **action: Any) -> pb.RunEventLoopRequest:
@@ -796,7 +828,7 @@ class EventLoop:
 
     def _flush(self) -> None:
         """Sends the outputs. Consumed events count too, so that the trace is the same with and without log lines."""
-        if self._methods and self._source is not None and not self._is_waiting and not self._is_closed:
+        if self._is_network and self._source is not None and not self._is_waiting and not self._is_closed:
             with self._stream_lock:
                 if self._outputs or self._consumed_count or self._full_requests:
                     self._send_changes(self._source)
@@ -838,8 +870,14 @@ class EventLoop:
             self._known_time, self._known_at = max(self._known_time, state.time.ToNanoseconds()), monotonic_ns()
             self._is_batch_stale |= state.node_change_count > self._node_change_count
 
+    # The clock.
+
+    @property
+    def _is_virtual(self) -> bool:
+        return self._virtual_start is not None
+
     def _clock(self) -> int:
-        is_real = self._source is not None and self._virtual_start is None
+        is_real = self._source is not None and not self._is_virtual
         return self._known_time + (monotonic_ns() - self._known_at if is_real else 0)
 
     def _unix_time(self) -> float:
@@ -847,7 +885,7 @@ class EventLoop:
         return time.time() if self._virtual_start is None else (self._virtual_start + self._known_time) / SECOND_NS
 
 
-def _tunneled_methods(network: Network) -> dict[object, Any]:
+def _find_tunneled_methods(network: Network) -> dict[object, Any]:
     """Returns the descriptors of the methods that a handler calls over the stream, by the network's method stubs."""
     nodes = node_pb2.DESCRIPTOR.services_by_name["NodeService"]
     networks = pb.DESCRIPTOR.services_by_name["NetworkService"]
@@ -875,10 +913,10 @@ def _is_met(result: object) -> bool:
 
 
 def _selects(subscription: _Subscription, event: pb.LoopEvent) -> bool:
-    return _is_notice(event) or subscription.topic in (None, event.message.topic)
+    return _is_gap_or_truncation(event) or subscription.topic in (None, event.message.topic)
 
 
-def _is_notice(event: pb.LoopEvent) -> bool:
+def _is_gap_or_truncation(event: pb.LoopEvent) -> bool:
     return event.message.HasField("gap") or event.message.kind == node_pb2.MESSAGE_KIND_TRUNCATED
 
 
