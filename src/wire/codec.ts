@@ -147,13 +147,13 @@ export const PACKET_FIELD_NUMBERS = {
   pathProbe: 31,
 } as const satisfies Record<MessageKind, number>;
 
-/** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
+/** Tag of field 21, a StrategyMessage that follows its *greeting*, a Status. Nodes without this extension skip it. */
 export const GREETED_TAG = 0xaa;
 /** Tag of field 29, the packet's number in the sequence of its `Sender`. */
 const SEQUENCE_TAG = 0xe8;
 
-/** Bit mask of the known GossipPacket fields. Bit n is set if field n exists. */
-const FIELDS = Object.values(PACKET_FIELD_NUMBERS).reduce(
+/** The fields of a GossipPacket. In each `…_KNOWN` mask, bit n is set if the message has a field n. */
+const PACKET_KNOWN = Object.values(PACKET_FIELD_NUMBERS).reduce(
   (mask, field) => mask | (1 << field),
   1 << (GREETED_TAG >>> 3),
 );
@@ -192,7 +192,7 @@ export function decodePacket(bytes: Uint8Array, dialect: Dialect, isShared = fal
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
   reader.open(bytes, 0, bytes.length);
   let field = 0;
-  let messages = 0;
+  let messageCount = 0;
   let offset = 0;
   let end = 0;
   let greeted: Uint8Array | undefined;
@@ -206,12 +206,12 @@ export function decodePacket(bytes: Uint8Array, dialect: Dialect, isShared = fal
       offset = reader.offset;
       end = reader.end;
       field = tag >>> 3;
-      messages++;
+      messageCount++;
       reader.leave(outer);
-    } else reader.skip(tag, FIELDS);
+    } else reader.skip(tag, PACKET_KNOWN);
   }
   if (reader.malformed) return 'malformed';
-  if (messages !== 1) return messages === 0 && bytes.length > 0 ? 'unknown-kind' : 'bad-message-count';
+  if (messageCount !== 1) return messageCount === 0 && bytes.length > 0 ? 'unknown-kind' : 'bad-message-count';
   reader.open(bytes, offset, end);
   const packet = readMessage(field, dialect, isShared);
   if (reader.malformed) return 'malformed';
@@ -234,7 +234,7 @@ export function isSingleCanonicalField(bytes: Uint8Array): boolean {
 }
 
 function isMessageField(field: number): boolean {
-  return field < 32 && ((FIELDS >>> field) & 1) === 1;
+  return field < 32 && ((PACKET_KNOWN >>> field) & 1) === 1;
 }
 
 function readMessage(field: number, dialect: Dialect, isShared: boolean): WirePacket | DropReason {
@@ -311,11 +311,13 @@ function encodeRumors(packet: Rumor | Bundle): Uint8Array {
   // The tag of a bundle takes two bytes.
   const bytes = allocateDatagram(bytesFieldSize(size) + (isBundle ? 1 : 0));
   const tag = (PACKET_FIELD_NUMBERS[isBundle ? 'bundle' : 'rumor'] << 3) | WireType.bytes;
-  writeBody(packet, 'course', bytes, writeUintField(bytes, 0, tag, size));
+  const body = writeUintField(bytes, 0, tag, size);
+  if (isBundle) writeBundle(packet, bytes, body);
+  else writeRumor(packet, bytes, body);
   return bytes;
 }
 
-/** Returns the size of the encoded packet, in bytes. */
+/** Returns the size of the encoded packet, in bytes. The size is the same in both dialects. */
 export function encodedSize(packet: WirePacket): number {
   if (isRumor(packet)) return rumorSizeInBundle(packet);
   const size = packet.kind === 'status' ? plainStatusSize(packet) : undefined;
@@ -384,6 +386,8 @@ function writeBody(packet: WirePacket, dialect: Dialect, target: Uint8Array, off
       return SEARCH_REPLY_FORMAT.write(packet, target, offset);
   }
 }
+
+// Rumors.
 
 /** Encodes a rumor unless it already has its `encoding`, so that all later writes copy the same bytes. */
 export function cacheEncoding(message: MessageRumor): void {
@@ -460,9 +464,10 @@ function readRumor(reader: ProtobufReader, isShared: boolean): Rumor {
     }
   }
   const payload = data !== undefined && cluster !== undefined ? data : text;
-  // A binary payload excludes text and must not be empty. A route rumor cannot have attributes.
-  if (payload === data ? text !== '' || data.length === 0 : text === '' && contentSize('', attributes) > 0)
-    reader.fail();
+  // A binary payload excludes text and must not be empty.
+  if (payload === data && (text !== '' || data.length === 0)) reader.fail();
+  // A rumor without a payload is a route rumor, which cannot have attributes.
+  if (payload === '' && contentSize('', attributes) > 0) reader.fail();
   const content =
     payload === '' ? undefined : isShared ? wrapContent(payload, attributes) : createContent(payload, attributes);
   let read = createRumor(origin, id, content, undefined, cluster);
@@ -522,6 +527,8 @@ export function writeRumor(written: Rumor, target: Uint8Array, offset: number): 
   if (cluster !== undefined) end = writeClusterFields(target, end, cluster, content?.attributes);
   return typeof payload === 'string' ? end : writeBytesField(target, end, RUMOR_DATA, payload);
 }
+
+// Bundles.
 
 /**
  * Several rumors in one datagram, which the receiver processes in order. Sent only to peers that announced
@@ -593,14 +600,16 @@ function writeBundle({ rumors, tree, checkpoint }: Bundle, target: Uint8Array, o
   return endLengthDelimitedField(target, body, CHECKPOINT_FORMAT.write(checkpoint, target, body));
 }
 
+// Tree packets.
+
 const TREE_ENTRIES = 0x0a;
 const TREE_KNOWN = 0b10;
 
 const ENTRY_ORIGIN = 0x0a;
 const ENTRY_NEXT_ID = 0x10;
-const AGE = 0x18;
-const IS_WANTED = 0x20;
-const HOPS = 0x28;
+const ENTRY_AGE = 0x18;
+const ENTRY_IS_WANTED = 0x20;
+const ENTRY_HOPS = 0x28;
 const ENTRY_KNOWN = 0b11_1110;
 
 function readTreeStatus(reader: ProtobufReader): TreeStatus {
@@ -624,9 +633,9 @@ function readEntry(reader: ProtobufReader): TreeEntry {
     const tag = reader.tag();
     if (tag === ENTRY_ORIGIN) origin = reader.name();
     else if (tag === ENTRY_NEXT_ID) nextId = reader.uint32();
-    else if (tag === AGE) age = reader.uint32();
-    else if (tag === IS_WANTED) isWanted = reader.uint32() !== 0;
-    else if (tag === HOPS) hops = reader.uint32();
+    else if (tag === ENTRY_AGE) age = reader.uint32();
+    else if (tag === ENTRY_IS_WANTED) isWanted = reader.uint32() !== 0;
+    else if (tag === ENTRY_HOPS) hops = reader.uint32();
     else reader.skip(tag, ENTRY_KNOWN);
   }
   reader.leave(outer);
@@ -645,7 +654,7 @@ function writeTreeStatus({ entries }: TreeStatus, target: Uint8Array, offset: nu
 function writeEntry({ origin, nextId, age, isWanted, hops }: TreeEntry, target: Uint8Array, offset: number): number {
   let end = writeTextField(target, offset, ENTRY_ORIGIN, origin);
   end = writeUintField(target, end, ENTRY_NEXT_ID, nextId);
-  end = writeUintField(target, end, AGE, age);
-  if (isWanted) end = writeUintField(target, end, IS_WANTED, 1);
-  return hops > 0 ? writeUintField(target, end, HOPS, hops) : end;
+  end = writeUintField(target, end, ENTRY_AGE, age);
+  if (isWanted) end = writeUintField(target, end, ENTRY_IS_WANTED, 1);
+  return hops > 0 ? writeUintField(target, end, ENTRY_HOPS, hops) : end;
 }
