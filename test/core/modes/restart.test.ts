@@ -299,6 +299,14 @@ describe('a restarted node with extensions', () => {
     expect(node.takePackets('checkpoint').map(({ to }) => to)).toContain(a);
   });
 
+  test('sends a checkpoint at once to a peer that restarts with only some of its own rumors', () => {
+    const vector = (nextId: number) => ({ ...courseVector('Ann', nextId), capabilities: DEFAULT_CAPABILITIES });
+    const node = extendedNode().receive(a, { kind: 'introduction', name: 'Ann', wantsName: false, content: vector(1) });
+    node.receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), vector(3)).wait(10_000);
+    node.receive(a, vector(2)).wait(1_700).clear();
+    expect(node.receive(a, vector(2)).takePackets('checkpoint')).toMatchObject([{ to: a }]);
+  });
+
   test('keeps waiting for discarded earlier rumors although another peer has none', () => {
     const node = extendedNode().receive(a, offer(5, 9, { wantedId: 1 }));
     expect(node.receive(b, courseVector()).node.isSettled).toBe(false);

@@ -273,8 +273,10 @@ export class PeersterSender extends Sender implements Timer {
   // Missing ranges.
 
   repair(comparison: VectorComparison, filter: MissingRangeFilter | undefined): boolean {
-    if (isEmptyVector(comparison.status)) this.onPossibleDataLoss(comparison.behind);
-    return comparison.behind.length > 0 && this.repairRanges(comparison, filter);
+    const { behind, status } = comparison;
+    const isMissingOwnRumors = behind.some(({ origin }) => origin.name === this.neighbor.name);
+    if (isEmptyVector(status) || isMissingOwnRumors) this.onPossibleDataLoss(behind);
+    return behind.length > 0 && this.repairRanges(comparison, filter);
   }
 
   /** Sends or queues each missing range that `filter` leaves to this sender. Returns whether there was any. */
@@ -358,9 +360,10 @@ export class PeersterSender extends Sender implements Timer {
   // Restarts of the neighbor.
 
   /**
-   * Handles an empty version vector, which may mean that the neighbor B has restarted without its data. B then waits
-   * only briefly for the rumors that it published before. If they come too late, B reuses their IDs in the course mode
-   * (I5), and publishes its new epoch out of order in the default mode (T19).
+   * Handles a version vector that is empty or, in the course mode, omits some of the neighbor's own rumors. The neighbor
+   * B may have restarted without its data, or again before it had recovered its data. B then waits only briefly for the
+   * rumors that it published before. If they come too late, B reuses their IDs in the course mode (I5), and publishes
+   * its new epoch out of order in the default mode (T19).
    */
   private onPossibleDataLoss(behind: readonly MissingRange[]): void {
     const { context, mode } = this.parts;
