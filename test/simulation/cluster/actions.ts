@@ -11,8 +11,6 @@ const MAX_NODES = 7;
 const RETENTION_FEATURES = ['unequal retention', 'age limits', 'changing limits'] as const;
 /** Number of messages after which a run publishes no more bursts. It bounds the run's CPU time. */
 const MAX_BURST_MESSAGES = 300;
-/** Maximum total size of a run's bursts at nodes with a tiny backlog and long delays, in messages. */
-const MAX_SLOW_BURST_MESSAGES = 40;
 /** Number of concurrent calls with which a burst is published. */
 const MAX_CLIENTS = 16;
 const WEEK_MS = 7 * 86_400_000;
@@ -82,21 +80,13 @@ export function publish(swarm: Swarm, node: number, count: number, bytes?: numbe
       if (!(error instanceof PeersterError)) throw error;
     }
   };
-  for (let clients = Math.min(count, MAX_CLIENTS); clients > 0; clients--) swarm.track(runClient());
+  swarm.pendingMessages += count;
+  const clients = Array.from({ length: Math.min(count, MAX_CLIENTS) }, runClient);
+  swarm.track(Promise.all(clients).then(() => void (swarm.pendingMessages -= count)));
 }
 
 function publishBurst(swarm: Swarm, node: number): void {
-  const { features } = swarm;
-  const count = swarm.publishedCount < MAX_BURST_MESSAGES ? 40 + swarm.random.below(160) : 1;
-  // The backlog is a quarter of the log. A tiny backlog lets a node publish only one or two messages per round trip,
-  // and healing would not last long enough. With a backlog of one message, each lost datagram also costs a timeout.
-  const { maxLogEntries, maxLogBytes } = swarm.network.node(node).settings;
-  const hasLongDelays = features.has('jitter') || features.has('delay steps');
-  const isSlow = maxLogEntries <= 4 || (hasLongDelays && (maxLogEntries < 16 || maxLogBytes < 20_000));
-  if (!isSlow) return publish(swarm, node, count);
-  const limitedCount = Math.min(count, Math.max(1, MAX_SLOW_BURST_MESSAGES - swarm.slowBurstCount));
-  swarm.slowBurstCount += limitedCount;
-  publish(swarm, node, limitedCount);
+  publish(swarm, node, swarm.publishedCount < MAX_BURST_MESSAGES ? 40 + swarm.random.below(160) : 1);
 }
 
 /** In half of the cases, lets a node publish just before a fault, so that it has messages in flight. */

@@ -31,6 +31,11 @@ import { Workloads } from './workloads.js';
 
 /** Maximum virtual time from healing until the cluster has converged, in milliseconds. */
 export const HEAL_TIMEOUT_MS = 180_000;
+/**
+ * Time that each message of an unfinished publication adds to `HEAL_TIMEOUT_MS`. A node whose backlog holds one message
+ * publishes one message per round trip, and each lost datagram costs it a timeout.
+ */
+const PENDING_MESSAGE_MS = 2_000;
 const SMALL_TOPOLOGIES = ['line', 'ring', 'star', 'complete'];
 const LARGE_TOPOLOGIES = ['ring', 'tree', 'small-world:4', 'preferential:2'];
 const OBSERVED_EVENTS = new Set<NodeEvent['kind']>(['member', 'join-refused', 'private', 'dropped', 'name-conflict']);
@@ -67,10 +72,11 @@ export class Swarm {
   /** The nodes whose wall clock was set back. The messages of their earlier epochs can look newer than their start. */
   readonly rewoundNodes = new Set<number>();
   publishedCount = 0;
-  slowBurstCount = 0;
+  /** Total number of messages in the publications that have not finished. */
+  pendingMessages = 0;
   /** Time by which all wall clocks have been moved forward, in milliseconds. */
   agedMs = 0;
-  /** Number of clients and stops that have not returned yet. */
+  /** Number of publications and stops that have not returned yet. */
   pendingCalls = 0;
   encryptedBytes = 0;
 
@@ -175,9 +181,9 @@ export class Swarm {
     for (const node of this.reachability.active) this.privateMessages.check(node);
   }
 
-  /** Waits until a condition holds, but at most for `HEAL_TIMEOUT_MS`. */
+  /** Waits until a condition holds, but at most for `HEAL_TIMEOUT_MS` and the time that pending messages need. */
   async waitUntil(condition: () => boolean, intervalMs: number): Promise<void> {
-    const deadline = this.network.now + HEAL_TIMEOUT_MS;
+    const deadline = this.network.now + HEAL_TIMEOUT_MS + this.pendingMessages * PENDING_MESSAGE_MS;
     do await this.wait(intervalMs);
     while (this.network.now < deadline && !condition());
   }
