@@ -25,6 +25,8 @@ import type { ProgressTracker, ProgressWatch } from './progress-tracker.js';
 
 /** Limits and protects the messages that only this node has. Created on first use to save memory. */
 export class Backlog {
+  /** Number of times that a log in memory has discarded messages of the backlog. */
+  discardCount = 0;
   /** Total size of the messages that this node has published since its start, in bytes. */
   private publishedBytes = 0;
   /**
@@ -72,17 +74,21 @@ export class Backlog {
   /** Returns whether to keep a message that the log is about to evict. If so, `endIteration` releases it later. */
   keeps(own: Origin, id: number): boolean {
     const { progress } = this;
-    if (id < progress.replicatedEnd(own) || !this.keepsUnsent(own)) return false;
-    this.watch ??= progress.watch('own');
-    return true;
+    if (id < progress.replicatedEnd(own)) return false;
+    const isKept = this.keepsUnsent(own);
+    if (isKept) this.watch ??= progress.watch('own');
+    else this.discardCount++;
+    return isKept;
   }
 
   /** Discards the unsent messages that a neighbor has received, or that no neighbor can receive. */
   endIteration(): void {
     if (this.watch === undefined) return;
     const own = this.own as Origin;
-    own.releaseUnsent(this.keepsUnsent(own) ? this.progress.replicatedEnd(own) : own.nextId);
-    if (own.hasUnsent) return;
+    own.releaseUnsent(this.progress.replicatedEnd(own));
+    if (own.hasUnsent && this.keepsUnsent(own)) return;
+    if (own.hasUnsent) this.discardCount++;
+    own.releaseUnsent(own.nextId);
     this.watch.cancel();
     this.watch = undefined;
   }

@@ -245,6 +245,14 @@ describe('Backlog', () => {
     expect(harness.publish(...texts(30)).node.backlogCount).toBe(20);
   });
 
+  test('records a discard only if no reachable neighbor has the messages', () => {
+    const harness = open().publish(...texts(30));
+    expect(harness.receive(a, vector('Me', 31)).publish(...texts(30)).node.backlogDiscardCount).toBe(0);
+    // The neighbors fall silent, so the node gives up the messages that it has kept outside its log.
+    expect(harness.wait(13_000).node.backlogDiscardCount).toBe(1);
+    expect(harness.publish('last').node.backlogDiscardCount).toBe(2);
+  });
+
   test('does not stop a node whose neighbors have died after their last packet has crossed its last rumor', () => {
     const harness = open().publish(...texts(5));
     harness.receive(a, vector()).receive(b, vector());

@@ -76,6 +76,12 @@ describe('API limits', () => {
     await expect.poll(() => call(other, WATCH)).toBeUndefined();
   });
 
+  test('a node without a data directory warns when it discards the only copy of its message', async () => {
+    const node = await programs.localNode('--set=maxLogEntries=4');
+    for (let count = 0; count < 5; count++) await runCommand('send', 'hello', '-a', node.info.uiAddress);
+    await expect.poll(() => node.stderr).toMatch(/discarded messages of this node that no reachable neighbor has/);
+  });
+
   test('the node counts large requests, long messages and excess streams', async () => {
     const node = await programs.localNode('-metrics=0');
     const { uiAddress, metricsUrl = '' } = node.info;
