@@ -60,6 +60,7 @@ export class Backlog {
 
   onPublished(batch: RumorBatch): void {
     const { limits } = this.parts.rumors;
+    this.progress.onPublished(batch[0].id);
     // `offsets` serves only to measure the backlog in bytes, so drop the batches that are no longer retained or are far
     // behind. A backlog that reaches back that far is already full by its number of messages.
     const firstId = Math.max(
