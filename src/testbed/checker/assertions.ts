@@ -160,8 +160,12 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   }
   if (!run.isOrdered)
     return { passed: true, measured: 'not tested because these nodes do not track the order of messages' };
-  if (isOnlySimple(run)) return { passed: true, measured: 'not tested because simple messages have no IDs' };
   const { count, examples } = run.report().outOfOrder;
+  if (count === 0 && run.recorder.deliveries === 0 && run.names.length > 1) {
+    // Unlike in `withoutEvidence`, a failed program does not fail this assertion, because the program has broken no order.
+    const measured = isOnlySimple(run) ? SIMPLE_MESSAGES : 'no messages were delivered';
+    return { passed: false, measured, isInconclusive: true };
+  }
   const skips = (early: OrderViolation, { origin, id }: OrderViolation) =>
     early.origin === origin && early.expected <= id && id < early.id;
   const twice = examples.find(

@@ -138,6 +138,12 @@ describe('peerster network run', () => {
     );
   });
 
+  test('network run does not count an assertion that examined nothing among the failed assertions', async () => {
+    const path = file('lost.yaml', `${PASSING_NETWORK.replace('delay: 20 ms', 'loss: 100%')}end: 10 s\n`);
+    const { status, io } = await network('run', path);
+    expect([status, io.stderr]).toEqual([1, expect.stringContaining('2 of 3 assertions failed')]);
+  });
+
   test.each([{ flags: ['--runs', '4'] }, { flags: ['--runs', '4', '--compare', 'tree,mongering'] }])(
     'the HTML report of a failed run has a command that repeats the same failure ($flags)',
     { tags: ['slow'] },

@@ -425,7 +425,10 @@ assert: [noneLost, { residue: { atMost: 0 } }, { coverage: { at: 9 s, atLeast: 1
 
   test('a program may be crashed right after it has accepted a message', async () => {
     const crashed = `${NETWORK}${PROGRAMS}\ntimeline: { at: 700 ms, crash: n1 }\nassert: inOrder`;
-    expect((await runFile(crashed, 'sends late')).result.outcome).toBe('PASS');
+    expect((await runFile(crashed, 'sends late')).result).toMatchObject({
+      outcome: 'INVALID',
+      reasons: [expect.stringContaining('no messages were delivered')],
+    });
   });
 });
 
@@ -490,6 +493,15 @@ assert: noneLost`;
     const { report, assertionResults } = await runScenarioOnce(read(file), { engine, seed: 1 });
     expect(report).toMatchObject({ rumors: 0, outOfOrder: { count: 0 } });
     expect(assertionResults).toMatchObject([{ isInconclusive: true, measured: expect.stringContaining('simple') }]);
+  });
+
+  test.each([
+    ['every packet is lost', 'links: { loss: 100% }\nworkload: { once: 0 }\nnodes: 2', 'INVALID'],
+    ['the messages have no IDs', 'strategy: simple\nworkload: { once: 0 }\nnodes: 2', 'INVALID'],
+    ['a message is delivered', 'workload: { once: 0 }\nnodes: 2', 'PASS'],
+    ['the publisher is the only node', 'workload: { once: 0 }\nnodes: 1', 'PASS'],
+  ])('inOrder needs a delivery to examine: %s', async (_, keys, outcome) => {
+    expect((await runFile(`${keys}\ntopology: line\nend: 5 s\nassert: inOrder`)).result.outcome).toBe(outcome);
   });
 
   test('assertions name simple messages as the cause even if no datagram was sent', async () => {
