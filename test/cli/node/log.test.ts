@@ -20,7 +20,7 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { logCommand } from '../../../src/cli/node/log.js';
 import { fingerprint } from '../../../src/core/hashing/fingerprint.js';
 import * as blockCopier from '../../../src/node/storage/blobs/copy-blocks.js';
-import { openDataDirectory } from '../../../src/node/storage/blobs/volume.js';
+import * as volumes from '../../../src/node/storage/blobs/volume.js';
 import { openLogDirectory } from '../../../src/node/storage/log/directory-disk.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import { close, startUdpNode } from '../../api/embedded-node/test-nodes.js';
@@ -220,6 +220,23 @@ describe('peerster log', () => {
         expect(await (await startNode(backup)).readAll()).toEqual(hashesOf({ kept, replaced: later }));
       });
 
+      test('log check finds no damage if the node replaces a file and compacts its blocks meanwhile', async () => {
+        const node = await startNode(data);
+        const { metahash } = await node.share('deleted', deleted);
+        await node.share('replaced', replaced);
+        await node.share('kept', kept);
+        const { verifyBlocks } = volumes;
+        const spy = vi.spyOn(volumes, 'verifyBlocks').mockImplementationOnce(async (...args) => {
+          const blocks = await verifyBlocks(...args);
+          await node.share('replaced', later);
+          await node.client.deleteFile({ metahash });
+          return blocks;
+        });
+        onTestFinished(() => spy.mockRestore());
+        expect(await run('check', data)).toMatchObject({ status: 0, err: '' });
+        expect(spy).toHaveBeenCalledTimes(2);
+      });
+
       const entryOf = (name: string) => join(data, 'files', `${hash('sha256', name)}.json`);
 
       test.for([
@@ -228,24 +245,33 @@ describe('peerster log', () => {
         ['a missing journal', () => rmSync(join(data, 'chunks.index')), 'chunks.index is missing', false],
         ['missing chunks', () => rmSync(join(data, 'chunks')), 'chunks is missing', false],
         ['a missing list', () => rmSync(join(data, 'files'), { recursive: true }), 'files is missing', false],
-      ] as const)('log backup saves the rest and fails for %s', async ([, damage, message, hasOtherFile]) => {
-        const node = await startNode(data);
-        await node.share('replaced', replaced);
-        await node.share('later', later);
-        await node.stop();
-        damage();
-        const { status, err } = await run('backup', data, backup);
-        expect([status, err]).toEqual([expect.stringContaining('is incomplete'), expect.stringContaining(message)]);
-        expect(err).not.toContain(backup);
-        expect(await run('backup', data, `${backup}-2`, '--skip-damaged')).toMatchObject({ status: 0, err });
-        const target = `${data}-new`;
-        expect((await run('restore', backup, target)).status).toBe(0);
-        expect(textsIn(target)).toHaveLength(3);
-        const { files } = await (await startNode(target)).client.listFiles({});
-        expect(files.filter((file) => file.storedChunkCount === file.chunkCount).map(({ name }) => name)).toEqual(
-          hasOtherFile ? ['later'] : [],
-        );
-      });
+      ] as const)(
+        'log check fails, and log backup saves the rest and fails, for %s',
+        async ([, damage, message, hasOtherFile]) => {
+          const node = await startNode(data);
+          await node.share('replaced', replaced);
+          await node.share('later', later);
+          expect(await run('check', data)).toMatchObject({ status: 0, err: '' });
+          await node.stop();
+          damage();
+          const checked = await run('check', data);
+          expect([checked.status, checked.err]).toEqual([
+            expect.stringContaining('are damaged'),
+            expect.stringContaining(message),
+          ]);
+          const { status, err } = await run('backup', data, backup);
+          expect([status, err]).toEqual([expect.stringContaining('is incomplete'), expect.stringContaining(message)]);
+          expect(err).not.toContain(backup);
+          expect(await run('backup', data, `${backup}-2`, '--skip-damaged')).toMatchObject({ status: 0, err });
+          const target = `${data}-new`;
+          expect((await run('restore', backup, target)).status).toBe(0);
+          expect(textsIn(target)).toHaveLength(3);
+          const { files } = await (await startNode(target)).client.listFiles({});
+          expect(files.filter((file) => file.storedChunkCount === file.chunkCount).map(({ name }) => name)).toEqual(
+            hasOtherFile ? ['later'] : [],
+          );
+        },
+      );
 
       test('log backup accepts an unfinished download, but not a download that has lost a chunk', async () => {
         const [source, node] = [await startNode(`${data}-source`, 'Bob'), await startNode(data)];
@@ -259,6 +285,7 @@ describe('peerster log', () => {
         const download = Array.fromAsync(node.client.downloadFile({ metahash, name: 'later', sources: ['Bob'] }));
         await expect.poll(() => fs.existsSync(entryOf('later'))).toBe(true);
         expect(await run('backup', data, backup)).toMatchObject({ status: 0, err: expect.stringContaining('"later"') });
+        expect(await run('check', data)).toMatchObject({ status: 0, err: '' });
         await partial.share('later', later);
         await download;
         await node.stop();
@@ -384,7 +411,7 @@ describe('peerster log', () => {
 
     test('log restore fails while a node is using the data directory', async () => {
       await run('backup', data, backup);
-      const { fd, journal } = await openDataDirectory(data);
+      const { fd, journal } = await volumes.openDataDirectory(data);
       expect((await run('restore', backup, data, '--replace')).status).toBe(
         `${data} is in use by a running node; stop the node first`,
       );
