@@ -54,9 +54,18 @@ async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): 
   io.out(json ? formatJsonMessage(Peer, added) : `added ${added.address}\n`);
 }
 
+/** Removes a peer. Like RemovePeer, the command succeeds for an unknown peer, so that a script can repeat it. */
 async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
-  await withNodeConnection(to, (node) => node.removePeer(peer));
-  if (!json) io.out(`removed ${peer}\n`);
+  const wasPeer = await withNodeConnection(to, async (node) => {
+    const before = await node.peers();
+    await node.removePeer(peer);
+    if (before.some(({ address, name }) => peer === address || peer === name)) return true;
+    // Only the node can resolve a host name, so compare the lists. A running peer may already be back as a discovered peer.
+    const after = new Map((await node.peers()).map(({ address, configured }) => [address, configured]));
+    return before.some(({ address, configured }) => after.get(address) !== configured);
+  });
+  if (!wasPeer) io.err(`peerster peers: ${peer} was not a peer; run "peerster peers" to list the peers\n`);
+  else if (!json) io.out(`removed ${peer}\n`);
 }
 
 function peerCells({ address, name, reachability, configured, lastHeardTime, dialect }: Peer): string[] {

@@ -67,8 +67,13 @@ describe('node client commands', () => {
       { address: '127.0.0.1:9', configured: true },
       { address: bob.info.gossipAddress },
     ]);
-    for (let time = 0; time < 2; time++)
-      expect((await runCommand('peers', 'remove', '127.0.0.1:9', ...at)).status).toBe(0);
+    for (const address of ['127.0.0.1:9', 'localhost:9']) {
+      await runCommand('peers', 'add', '127.0.0.1:9', ...at);
+      const remove = () => runCommand('peers', 'remove', address, ...at);
+      expect(await remove()).toMatchObject({ status: 0, lines: [`removed ${address}`], errorLines: [] });
+      const errorLines = [expect.stringContaining(`${address} was not a peer`)];
+      expect(await remove()).toMatchObject({ status: 0, lines: [], errorLines });
+    }
   });
 
   test('the commands send and list private messages, show routes and search for files on other nodes', async () => {
