@@ -524,7 +524,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     }
     if (slot.state === 'down') return;
     slot.state = 'down';
-    this.socketLinks.attach(node, undefined);
+    // The datagrams that announce a stop may still be waiting in the proxy's sockets. If the proxy dropped them, the
+    // neighbors would take the stop for a crash.
+    if (this.stoppedOnRequest.has(node)) void pollSockets().then(() => this.socketLinks.attach(node, undefined));
+    else this.socketLinks.attach(node, undefined);
     this.reportChange(node, 'crashed');
   }
 

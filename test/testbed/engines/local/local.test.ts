@@ -86,6 +86,15 @@ describe('LocalEngine', () => {
     expect(await network.time.until(() => countRumors(network, 0, 'n1') === 1, 10_000)).toBe(true);
   });
 
+  test('a node stops as the last node after a neighbor that had nothing to hand over has stopped', async () => {
+    const network = await openLocal({ nodes: 3, topology: 'line' });
+    await clientOf(network, 0).sendMessage({ text: 'delivered', destination: 'n2', minReplicas: 2 });
+    await clientOf(network, 2).shutdown({});
+    await clientOf(network, 0).sendMessage({ text: 'parked', destination: 'n2' });
+    await clientOf(network, 1).shutdown({});
+    expect((await clientOf(network, 0).shutdown({})).notes).toEqual([expect.stringContaining('messages to "n2"')]);
+  });
+
   test('a node with storage restores its log after a crash, and closing the network deletes the data', async () => {
     const network = await openLocal({ storage: RELIABLE_DISK, nodes: 1, topology: 'line' });
     await network.publish(0, 'hello');
