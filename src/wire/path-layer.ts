@@ -9,14 +9,16 @@
 // Probes are triggered by outgoing packets, so this layer has no timers and causes no traffic in an idle network. Real
 // sockets and the emulator both use it, and create it only when a node first sends or receives a large packet.
 
+import { setBounded } from '../core/collections.js';
 import type { Node } from '../core/node.js';
+import { formatAddress } from '../core/protocol/address.js';
 import type { Peer } from '../core/protocol/context.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { type LimitName, SAFE_PACKET_BYTES } from '../core/protocol/limits.js';
 import { Capability, type Packet } from '../core/protocol/packet.js';
 import type { Random, SecureRandom } from '../core/protocol/random.js';
 import { type Bundle, decodePacket, encodedSize, isPathPacket, type PathPacket } from './codec.js';
-import { Reassembler, splitPacket } from './fragments.js';
+import { type Fragment, Reassembler, splitPacket } from './fragments.js';
 import { type PathProbe, pathProbe } from './message-format.js';
 
 /**
@@ -40,6 +42,10 @@ const RENEWAL_MS = 2_000;
 const PROBE_INTERVAL_MS = 1_000;
 const FAST_PROBES = 3;
 const MAX_PROBE_INTERVAL_MS = 60_000;
+/** Fraction of a packet by which the start of each retransmission advances. The golden ratio spreads the starts evenly. */
+const START_STEP = 0.618;
+/** Number of recently fragmented packets whose start is remembered. */
+const MAX_REMEMBERED_STARTS = 256;
 
 const PADDING = new Uint8Array(Math.max(...PROBE_SIZES));
 
@@ -64,6 +70,8 @@ class ProbedSize {
 export class PathLayer {
   private readonly paths = new WeakMap<Peer, readonly ProbedSize[]>();
   private readonly random: Random;
+  /** The fragment position at which a packet's last transmission started, by packet ID and address. */
+  private readonly starts = new Map<string, number>();
   private readonly probeIds: SecureRandom;
   /** Validated peers have their own buffer, so that datagrams from spoofed addresses cannot evict their fragments. */
   private readonly validated: Reassembler<Peer>;
@@ -106,12 +114,18 @@ export class PathLayer {
   }
 
   /**
-   * Sends an encoded packet as fragments, starting with a random fragment. A full queue drops the end of a burst, so
-   * with a fixed order every retransmission could lose the same fragments.
+   * Sends an encoded packet as fragments. A full queue drops the end of a burst, so each transmission starts elsewhere.
+   * Suppose that a queue takes two of eight fragments. Random starts would often miss a fragment ten times in a row,
+   * after which the sender gives up. Only the first start is therefore random, and later starts advance by `START_STEP`.
    */
   sendFragments(bytes: Uint8Array, to: Peer): void {
     const fragments = splitPacket(bytes);
-    const first = this.random.below(fragments.length);
+    const { id, count } = fragments[0] as Fragment;
+    const key = `${id} ${formatAddress(to)}`;
+    const previous = this.starts.get(key);
+    const start = previous === undefined ? this.random.below(count) : (previous + START_STEP * count) % count;
+    setBounded(this.starts, key, start, MAX_REMEMBERED_STARTS);
+    const first = Math.floor(start);
     for (const fragment of [...fragments.slice(first), ...fragments.slice(0, first)]) this.transmit(fragment, to);
   }
 

@@ -138,6 +138,19 @@ describe('fragments and probes at an endpoint', () => {
     expect(probeCounts).toEqual([1, 2, 2]);
   });
 
+  test('six transmissions carry a file block to each peer, even if only two fragments of each arrive', () => {
+    const peers = Array.from({ length: 13 }, (_, index) => peer(1 + index));
+    const sent: Fragment[] = [];
+    const paths = new PathLayer(new NodeHarness({ peers }).node, (packet) => sent.push(packet as Fragment));
+    const arrived = peers.map(() => new Set<number>());
+    for (let transmission = 0; transmission < 6; transmission++)
+      for (const [at, to] of peers.entries()) {
+        paths.sendFragments(seededBytes(8 * FRAGMENT_DATA_BYTES), to);
+        for (const { index } of sent.splice(0).slice(0, 2)) arrived[at]?.add(index);
+      }
+    expect(arrived.map(({ size }) => size)).toEqual(peers.map(() => 8));
+  });
+
   test('a node without extensions drops fragments and probes', () => {
     const { received, send, drops } = openNode({ extensions: 0 }, COURSE_MODE);
     send(...FRAGMENTS, pathProbe(7, new Uint8Array(2_000)));

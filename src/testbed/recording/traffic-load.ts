@@ -115,7 +115,7 @@ export class TrafficLoad {
 
   /**
    * Moves the fragments of a packet to that packet's kind once all of them have been sent. Only fragment 0 shows the
-   * kind. A node sends the fragments of a packet back to back, but starts with a random one.
+   * kind. A node sends the fragments of a packet back to back, but can start with any of them.
    */
   private attributeFragment(link: string, bytes: number, sent: SentPacket | undefined): void {
     const fragment = sent instanceof Uint8Array ? decode(sent, 'course') : sent;
