@@ -255,6 +255,7 @@ export class PacketSequence {
       const entry = this.queues.get(kind)?.unsent[0];
       if (entry === undefined || (entry.number === 0 && !this.assignNumber(entry))) break;
       entry.queue.unsent.shift();
+      if (entry.packet.kind === 'dataReply' && entry.losses === 0) moveFlowToEnd(entry.packet, entry.queue);
       entry.sentAt = this.parts.context.now;
       entry.transmission = ++this.transmissionCount;
       entry.wasMissing = false;
@@ -353,6 +354,16 @@ export class PacketSequence {
       for (const entry of unsent) bytes += Math.max(entry.bytes, MIN_QUEUED_BYTES);
     invariant(queuedBytes === bytes, 'a queued packet is either unsent or in flight', { peer, queuedBytes, bytes });
   }
+}
+
+/**
+ * Moves the unsent replies with the origin and destination of a reply behind all others, so that such flows take turns.
+ * On a slow link, one node's download would otherwise time out behind the blocks that another node has requested.
+ */
+function moveFlowToEnd({ origin, destination }: DataReply, { unsent }: Queue): void {
+  const isInFlow = ({ packet }: Entry): boolean =>
+    packet.kind === 'dataReply' && packet.origin === origin && packet.destination === destination;
+  unsent.sort((a, b) => Number(isInFlow(a)) - Number(isInFlow(b)));
 }
 
 /** Records a received packet's number for the next report. Returns false if the packet has arrived before. */
