@@ -188,6 +188,54 @@ describe('downloads', () => {
     expect(download.state).toBe('done');
   });
 
+  /** Starts a download of two chunks whose requests Bob never answers, and a download of many chunks from Bob. */
+  function startBehindOtherDownload(chunkCount: number) {
+    const { harness, bob, download: waiting } = startDownload(seededBytes(2 * CHUNK_BYTES, 2));
+    const metahash = bob.share('other', seededBytes(chunkCount * CHUNK_BYTES));
+    const other = harness.files.download(metahash, 'other', ['Bob']);
+    harness.replyFrom(bob, bytesOfHash(metahash));
+    const requested = (): readonly DataRequest[] =>
+      harness.takeRequests().filter(({ hashValue }) => other.scheduler.findRequest(toHex(hashValue)) !== undefined);
+    return { harness, bob, waiting, other, requested };
+  }
+
+  test('a download waits behind later requests of another download, but not for as long as that download runs', () => {
+    const { harness, bob, waiting, other, requested } = startBehindOtherDownload(256);
+    const answerUntil = (time: number): void => {
+      while (harness.now < time) {
+        harness.wait(20_000);
+        for (const { hashValue } of requested()) harness.replyFrom(bob, hashValue);
+      }
+    };
+    answerUntil(160_000);
+    expect(waiting.state).toBe('running');
+    answerUntil(240_000);
+    expect([waiting.error?.code, other.state]).toEqual(['SOURCES_UNRESPONSIVE', 'running']);
+  });
+
+  test('a download waits behind second copies of retried blocks', () => {
+    const { harness, bob, waiting, other, requested } = startBehindOtherDownload(4);
+    const requests = requested();
+    harness.wait(1_000);
+    for (const { hashValue } of requests) harness.replyFrom(bob, hashValue);
+    expect(other.state).toBe('done');
+    for (const { hashValue } of requests) {
+      harness.wait(40_000);
+      expect(harness.replyFrom(bob, hashValue)).toBe('unsolicited');
+    }
+    expect(waiting.state).toBe('running');
+  });
+
+  test('a download waits as long as another download that has measured a slow path', () => {
+    const { harness, bob, waiting, requested } = startBehindOtherDownload(4);
+    harness.wait(40_000);
+    harness.replyFrom(bob, (requested()[0] as DataRequest).hashValue);
+    harness.wait(119_000);
+    expect(waiting.state).toBe('running');
+    harness.wait(1_000);
+    expect(waiting.error?.message).toMatch(/^timed out after 120 s/);
+  });
+
   test('a download repeats no request if its blocks keep arriving as slowly as the first blocks', () => {
     const { harness, bob, download } = startDownload(seededBytes(8 * CHUNK_BYTES));
     harness.wait(8_000);

@@ -228,7 +228,10 @@ export async function checkPath(scenario: PathScenario): Promise<readonly string
   );
 }
 
-function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules): EmulatedEngine {
+export function openLine(
+  { seed, path, hops, mode }: Pick<PathScenario, 'seed' | 'path' | 'hops' | 'mode'>,
+  behavior: LinkRules,
+): EmulatedEngine {
   const isCluster = mode !== 'course' && mode !== 'default';
   const isSlow = path.bytesPerSecond < 12_500 || path.delayMs > 300;
   return EmulatedEngine.open({
@@ -249,7 +252,7 @@ function openLine({ seed, path, hops, mode }: PathScenario, behavior: LinkRules)
   });
 }
 
-function delayAndLoss({ delayMs, jitter, step, loss }: Path, random: Random, startsAt: number): LinkRule {
+export function delayAndLoss({ delayMs, jitter, step, loss }: Path, random: Random, startsAt: number): LinkRule {
   return (_from, _to, _bytes, now) => {
     if (random.chance(loss)) return DROP;
     const isShort = step !== undefined && now < startsAt + step.atMs === (step.direction === 'up');
