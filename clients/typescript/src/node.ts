@@ -589,6 +589,8 @@ export class Node implements AsyncDisposable {
    * even if their origin has restarted. In an object that you build yourself, even by copying, a name refers to the epoch
    * in which that node last published, or on a standalone node to the latest epoch that it has seen.
    *
+   * A rumor that the node has skipped because of a gap counts as received. `awaitMessage` fails for such a rumor.
+   *
    * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
    * @returns The node's version vector entries under the requested keys.
    * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms). `metadata.missing` lists the missing IDs.
