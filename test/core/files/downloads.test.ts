@@ -226,6 +226,18 @@ describe('downloads', () => {
     expect(waiting.state).toBe('running');
   });
 
+  test('a download does not wait behind more copies of a block than were requested', () => {
+    const { harness, bob, waiting, requested } = startBehindOtherDownload(4);
+    const requests = requested();
+    harness.wait(1_000);
+    for (const { hashValue } of requests) harness.replyFrom(bob, hashValue);
+    for (let copy = 0; copy < 5; copy++) {
+      harness.wait(40_000);
+      harness.replyFrom(bob, (requests[0] as DataRequest).hashValue);
+    }
+    expect(waiting.error?.code).toBe('SOURCES_UNRESPONSIVE');
+  });
+
   test('a download waits as long as another download that has measured a slow path', () => {
     const { harness, bob, waiting, requested } = startBehindOtherDownload(4);
     harness.wait(40_000);
