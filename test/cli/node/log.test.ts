@@ -237,6 +237,19 @@ describe('peerster log', () => {
         expect(spy).toHaveBeenCalledTimes(2);
       });
 
+      test('log check ends although the node replaces a file during every pass', async () => {
+        const node = await startNode(data);
+        await node.share('kept', kept);
+        await node.share('replaced', replaced);
+        const { verifyBlocks } = volumes;
+        const spy = vi.spyOn(volumes, 'verifyBlocks').mockImplementation(async (...args) => {
+          await node.share('replaced', randomBytes(20_000));
+          return verifyBlocks(...args);
+        });
+        onTestFinished(() => spy.mockRestore());
+        expect(await run('check', data)).toMatchObject({ status: 0, err: '' });
+      });
+
       const entryOf = (name: string) => join(data, 'files', `${hash('sha256', name)}.json`);
 
       test.for([
