@@ -409,6 +409,8 @@ interface FailedAssertion {
   readonly assertion: string;
   readonly first: FailedRun;
   readonly failed: readonly FailedRun[];
+  /** Whether all of those runs lacked evidence, so that the assertion is INVALID. */
+  readonly isInconclusive: boolean;
 }
 
 export function findFailedAssertions(
@@ -419,6 +421,7 @@ export function findFailedAssertions(
       const { passed = true, measured = '' } = assertionResults[at] ?? {};
       return passed ? [] : [{ seed, measured }];
     });
-    return failed[0] === undefined ? [] : [{ assertion, first: failed[0], failed }];
+    const isInconclusive = runs.every(({ assertionResults: { [at]: each } }) => each?.passed || each?.isInconclusive);
+    return failed[0] === undefined ? [] : [{ assertion, first: failed[0], failed, isInconclusive }];
   });
 }

@@ -140,8 +140,14 @@ describe('peerster network run', () => {
 
   test('network run does not count an assertion that examined nothing among the failed assertions', async () => {
     const path = file('lost.yaml', `${PASSING_NETWORK.replace('delay: 20 ms', 'loss: 100%')}end: 10 s\n`);
-    const { status, io } = await network('run', path);
+    const html = join(directory, 'lost.html');
+    const { status, io } = await network('run', path, '--html', html);
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('2 of 3 assertions failed')]);
+    expect(
+      readFileSync(html, 'utf8')
+        .match(/>(failed|invalid)</g)
+        ?.sort(),
+    ).toEqual(['>failed<', '>failed<', '>invalid<']);
   });
 
   test.each([{ flags: ['--runs', '4'] }, { flags: ['--runs', '4', '--compare', 'tree,mongering'] }])(

@@ -247,14 +247,13 @@ function explainNoCurve(runs: Reports): string {
 
 function formatAssertions({ runs }: ScenarioRuns): string[] {
   const failures = findFailedAssertions(runs);
-  const lines = runs[0].assertionResults.map(({ assertion, measured }, at) => {
+  const lines = runs[0].assertionResults.map(({ assertion, measured }) => {
     const failure = failures.find((each) => each.assertion === assertion);
     if (failure === undefined) return `  passed  ${assertion}  (${measured})`;
-    const { first, failed } = failure;
+    const { first, failed, isInconclusive } = failure;
     const where =
       runs.length > 1 ? `; failed in ${failed.length} of ${runs.length} runs, first with seed ${first.seed}` : '';
-    const hasFailed = runs.some(({ assertionResults: { [at]: each } }) => !each?.passed && !each?.isInconclusive);
-    return `  ${hasFailed ? 'FAILED' : 'INVALID'}  ${assertion}  (${first.measured}${where})`;
+    return `  ${isInconclusive ? 'INVALID' : 'FAILED'}  ${assertion}  (${first.measured}${where})`;
   });
   return lines.length === 0 ? suggestAssertion(runs) : ['assertions', ...lines, ''];
 }

@@ -14,7 +14,13 @@ import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { customMetricsCsv } from '../../../testbed/report/exports.js';
 import type { Reproduction } from '../../../testbed/report/html/page.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
-import { customMetricTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
+import {
+  customMetricTable,
+  findFailedAssertions,
+  outcomeOf,
+  type ScenarioRun,
+  type ScenarioRuns,
+} from '../../../testbed/report/results.js';
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
 import { summarizeRuns } from '../../../testbed/runner/run-all.js';
 import type { WorkerPool } from '../../../testbed/runner/workers/worker-pool.js';
@@ -279,9 +285,7 @@ function findFirstFailedRun({ runs }: ScenarioRuns): ScenarioRun {
 }
 
 function describeFailure({ scenario, runs }: StrategyRuns): string {
-  const failed = scenario.assertions.filter((_, at) =>
-    runs.some(({ assertionResults: { [at]: each } }) => each?.passed === false && !each.isInconclusive),
-  ).length;
+  const failed = findFailedAssertions(runs).filter(({ isInconclusive }) => !isInconclusive).length;
   const requirements = [
     ...new Set(
       runs.flatMap(({ result }) => result.violations.map(({ requirement, node }) => `${requirement} by ${node}`)),

@@ -185,7 +185,8 @@ export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
     const failure = failures.find((each) => each.assertion === assertion);
     const passCount = runs.length - (failure?.failed.length ?? 0);
     const shown = failure?.first ?? { measured, seed: first.seed };
-    const result = { markup: failure === undefined ? badge('PASS', 'passed') : badge('FAIL', 'failed') };
+    const problem = failure?.isInconclusive ? badge('INVALID', 'invalid') : badge('FAIL', 'failed');
+    const result = { markup: failure === undefined ? badge('PASS', 'passed') : problem };
     const counts = runs.length > 1 ? [`${passCount} of ${runs.length}`, String(shown.seed)] : [];
     return [result, assertion, shown.measured, ...counts];
   });
