@@ -1,8 +1,7 @@
 // The jitter and the delay steps of the swarm simulation. Both add to the base delay that features.ts draws.
 //
 // Neither counts as a fault that explains a failure report or an unfinished operation, and neither ends when the other
-// faults are healed. The nodes must keep all guarantees on a path whose delay varies. The exception is jitter
-// together with an overflowing queue, which can starve a download (see workloads.ts).
+// faults are healed. The nodes must keep all guarantees on a path whose delay varies.
 
 import type { Random } from '../../../src/core/protocol/random.js';
 import type { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';

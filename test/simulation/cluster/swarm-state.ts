@@ -152,7 +152,6 @@ export class Swarm {
       this.oracle,
       this.privateMessages,
       this.replicas,
-      this.traffic,
       this.report,
     );
     this.bestEffort = new BestEffortWorkload(this.network, new Random(seed).fork('best effort'), this.report);

@@ -1,8 +1,7 @@
 // The clients of the swarm simulation that do more than broadcast: they send private messages, search for and
-// download files, and wait for replicas. A crash or a partition may defeat such a client, but load alone must only slow it down. The one
-// exception is described at `isStarved`. After `requireSuccess`, nothing excuses a failure.
+// download files, and wait for replicas. A crash or a partition may defeat such a client, but load alone must only
+// slow it down. After `requireSuccess`, nothing excuses a failure.
 
-import type { Download } from '../../../src/core/files/download.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { DEFAULT_ROUTE_TIMEOUT_MS } from '../../../src/node/control/await-route.js';
@@ -14,7 +13,6 @@ import type { PrivateMessageChecker } from './private-messages.js';
 import type { Reachability } from './reachability.js';
 import type { ReplicaChecker } from './replicas.js';
 import type { Property, Report } from './report.js';
-import type { Traffic } from './traffic.js';
 
 /** Number of times that a client in the course mode repeats a private message that has failed with NO_ROUTE. */
 const MAX_COURSE_RETRIES = 3;
@@ -42,9 +40,6 @@ export class Workloads {
   private readonly pending = new Set<Operation>();
   private count = 0;
   private readonly replicaRetries: (() => void)[] = [];
-  private readonly downloads: Download[] = [];
-  /** The downloads that have overlapped in time with another download. */
-  private readonly contended = new Set<Download>();
 
   constructor(
     private readonly network: EmulatedEngine,
@@ -54,7 +49,6 @@ export class Workloads {
     private readonly oracle: Oracle,
     private readonly privateMessages: PrivateMessageChecker,
     private readonly replicas: ReplicaChecker,
-    private readonly traffic: Traffic,
     private readonly report: Report,
   ) {}
 
@@ -181,10 +175,6 @@ export class Workloads {
     );
     const download = network.act(node, ({ files }) => files.download(metahash, name, [`n${source}`]));
     report.note('download', `n${node} downloads ${name} with ${bytes.length} bytes from n${source}`);
-    this.downloads.push(download);
-    const startedAt = network.now;
-    const running = this.downloads.filter(({ state }) => state === 'running');
-    if (running.length > 1) for (const each of running) this.contended.add(each);
     this.add('download', {
       poll: () => {
         if (download.state !== 'done') return false;
@@ -194,7 +184,6 @@ export class Workloads {
         return true;
       },
       hasFailed: () => download.error !== undefined && network.state(node) === 'up',
-      isExempt: () => report.exempts('starved download', this.isStarved(download, startedAt)),
       describe: () => `n${node} has not downloaded ${name}: ${download.error?.message ?? download.state}`,
     });
   }
@@ -255,12 +244,6 @@ export class Workloads {
   listOwed(): readonly Operation[] {
     if (this.isStrict) return [...this.pending];
     return [...this.pending].filter((each) => this.isUndisturbed(each) && !each.isExempt?.());
-  }
-
-  /** Returns whether a download has timed out behind other downloads while a full queue was dropping their chunks. */
-  private isStarved(download: Download, startedAt: number): boolean {
-    if (download.error?.code !== 'SOURCES_UNRESPONSIVE' || !this.contended.has(download)) return false;
-    return this.reachability.active.some((node) => this.traffic.hasOverflowed(node, startedAt));
   }
 
   /** Returns whether an operation must succeed because no fault has had an effect since its start. */
