@@ -240,10 +240,12 @@ describe('peerster log', () => {
       test('log check ends although the node replaces a file during every pass', async () => {
         const node = await startNode(data);
         await node.share('kept', kept);
-        await node.share('replaced', replaced);
+        let { metahash } = await node.share('replaced', replaced);
         const { verifyBlocks } = volumes;
         const spy = vi.spyOn(volumes, 'verifyBlocks').mockImplementation(async (...args) => {
-          await node.share('replaced', randomBytes(20_000));
+          // Unlike a replacement, a deletion returns only after the blocks are erased.
+          await node.client.deleteFile({ metahash });
+          ({ metahash } = await node.share('replaced', randomBytes(20_000)));
           return verifyBlocks(...args);
         });
         onTestFinished(() => spy.mockRestore());
