@@ -169,7 +169,7 @@ export const MUTANTS = [
   {
     name: 'only-copy-is-evicted-from-memory',
     file: 'src/core/delivery/backlog.ts',
-    find: 'if (id < progress.replicatedEnd(own) || !this.keepsUnsent(own)) return false;',
+    find: 'if (id < progress.replicatedEnd(own)) return false;',
     replace: 'return false;',
     testFile: 'test/core/delivery/backlog.test.ts',
   },
