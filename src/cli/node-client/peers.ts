@@ -64,8 +64,7 @@ async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io
     const after = new Map((await node.peers()).map(({ address, configured }) => [address, configured]));
     return before.some(({ address, configured }) => after.get(address) !== configured);
   });
-  if (!wasPeer) io.err(`peerster peers: ${peer} was not a peer; run "peerster peers" to list the peers\n`);
-  else if (!json) io.out(`removed ${peer}\n`);
+  if (!json) io.out(wasPeer ? `removed ${peer}\n` : `${peer} was not a peer; run "peerster peers" to list the peers\n`);
 }
 
 function peerCells({ address, name, reachability, configured, lastHeardTime, dialect }: Peer): string[] {

@@ -71,8 +71,8 @@ describe('node client commands', () => {
       await runCommand('peers', 'add', '127.0.0.1:9', ...at);
       const remove = () => runCommand('peers', 'remove', address, ...at);
       expect(await remove()).toMatchObject({ status: 0, lines: [`removed ${address}`], errorLines: [] });
-      const errorLines = [expect.stringContaining(`${address} was not a peer`)];
-      expect(await remove()).toMatchObject({ status: 0, lines: [], errorLines });
+      const lines = [expect.stringContaining(`${address} was not a peer`)];
+      expect(await remove()).toMatchObject({ status: 0, lines, errorLines: [] });
     }
   });
 
