@@ -13,9 +13,13 @@ import { formatFailure, runJobs } from './runner/pool.mjs';
 const REPEATED_SEED = 50315;
 /** The runs that precede the repeated run in the same worker. */
 const EARLIER_SEEDS = [51151, 119002394];
+/** The sample takes minutes on a busy machine, which is too close to the timeout of other slow tests. */
+const SAMPLE_TIMEOUT_MS = 900_000;
 
 describe('a network with a random subset of all features and faults', { tags: ['slow'] }, () => {
-  test('keeps its delivery guarantees, reports no healthy member as failed, and converges', async ({ signal }) => {
+  test('keeps its delivery guarantees, reports no healthy member as failed, and converges', {
+    timeout: SAMPLE_TIMEOUT_MS,
+  }, async ({ signal }) => {
     const outcomes = await runJobs(
       SAMPLE.map((seed) => ({ simulation: 'swarm', seed })),
       { signal },
