@@ -60,7 +60,8 @@ async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io
     const before = await node.peers();
     await node.removePeer(peer);
     if (before.some(({ address, name }) => peer === address || peer === name)) return true;
-    // Only the node can resolve a host name, so compare the lists. A running peer may already be back as a discovered peer.
+    // The argument may be a host name, which only the node can resolve, so check whether the list of peers has changed.
+    // A removed peer that is still running may already be listed again, but no longer as a configured peer.
     const after = new Map((await node.peers()).map(({ address, configured }) => [address, configured]));
     return before.some(({ address, configured }) => after.get(address) !== configured);
   });
